@@ -1,6 +1,7 @@
 """A connection sees what one Redis server could show it, over real sockets and links (docs/internals/decisions/connection-order.md)."""
 
 import concurrent.futures
+import json
 import unittest
 
 import harness
@@ -13,7 +14,7 @@ class ConnectionCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=BOOTSTRAP))
-        wait_until(lambda: all(node.counter("now_common_format") >= 19 for node in cls.cluster.nodes), "the common format", SECONDS)
+        wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cls.cluster.nodes), "the common format", SECONDS)
         cls.leader = leader_of(cls.cluster, "redis:0")
         cls.near, cls.far = (node for node in cls.cluster.nodes if node is not cls.leader)
 
@@ -86,6 +87,77 @@ class HealthyTest(ConnectionCase):
         self.assertRaisesRegex(RespError, "eddyctl import", client.ask, "REPLICAOF", "localhost", 1)
 
 
+class SubscriptionTest(ConnectionCase):
+    def delay(self, node: harness.Node, peer: harness.Node) -> None:
+        rules = json.dumps([{"peer": peer.name, "way": "out", "delay_ms": 10}])
+        self.assertEqual(node.ctl("faults", "set", rules).returncode, harness.OK)
+        self.addCleanup(node.ctl, "faults", "set", "[]")
+
+    def test_a_new_channel_is_counted_and_in_order_over_a_slow_link(self) -> None:
+        self.delay(self.near, self.far)
+        self.delay(self.far, self.near)
+        publisher, subscriber = self.connect(self.near), self.connect(self.far)
+        for channel in b"text1", b"text2", b"text3":
+            self.assertEqual(publisher.ask("PUBLISH", channel, "too early"), 0)
+            subscriber.ask("SUBSCRIBE", channel)
+            self.assertEqual([publisher.ask("PUBLISH", channel, number) for number in range(10)], [1] * 10)
+            self.assertEqual([int(subscriber.receive()[2]) for _ in range(10)], list(range(10)))
+            subscriber.ask("UNSUBSCRIBE")
+
+    def test_a_counted_message_precedes_the_end_of_its_subscription(self) -> None:
+        self.delay(self.leader, self.far)
+        publisher, subscriber = self.connect(self.leader), self.connect(self.far)
+        for prefix, publish in ("", "PUBLISH"), ("P", "PUBLISH"), ("S", "SPUBLISH"):
+            subscriber.ask(prefix + "SUBSCRIBE", "work")
+            self.assertEqual(publisher.ask(publish, "work", "last"), 1)
+            self.assertEqual(subscriber.ask(prefix + "UNSUBSCRIBE")[-1], b"last")
+            self.assertEqual(subscriber.receive()[1:], [b"work", 0])
+            self.assertEqual(publisher.ask(publish, "work", "too late"), 0)
+
+    def test_pubsub_counts_all_nodes_only_on_the_standalone_port(self) -> None:
+        for node in self.leader, self.far:
+            subscriber = self.connect(node)
+            for command in "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE":
+                subscriber.ask(command, "counted")
+        questions = "NUMSUB counted", "SHARDNUMSUB counted", "CHANNELS count*", "SHARDCHANNELS count*", "NUMPAT"
+        for port, count in (STANDALONE, 2), (RESP, 0):
+            client, names = self.connect(self.near, port), [b"counted"] if count else []
+            self.assertEqual([client.ask("PUBSUB", *each.split()) for each in questions],
+                             [[b"counted", count], [b"counted", count], names, names, len(names)])
+
+    def test_pipelined_subscriptions_share_votes_and_ignore_client_reply(self) -> None:
+        subscriber, votes = self.connect(self.far), self.leader.counter("log_votes")
+        subscriber.socket.sendall(b"CLIENT REPLY OFF\r\n" + b"".join(b"SUBSCRIBE many%d\r\n" % number for number in range(500)))
+        self.assertEqual([subscriber.receive()[2] for _ in range(500)], list(range(1, 501)))
+        self.assertLess(self.leader.counter("log_votes") - votes, 100)
+
+    def test_messages_without_subscribers_take_no_votes(self) -> None:
+        publisher = self.connect(self.near)
+
+        def votes_of_messages() -> int:
+            before = self.leader.counter("log_votes")
+            self.assertEqual({publisher.ask("PUBLISH", "nobody", 1) for _ in range(100)}, {0})
+            return self.leader.counter("log_votes") - before
+
+        wait_until(lambda: votes_of_messages() < 10, "messages to skip the log")
+
+    def test_a_tracking_client_hears_of_undeclared_keys_and_of_one_flush(self) -> None:
+        listener, reader, writer = self.connect(self.far), self.connect(self.far), self.connect(self.near)
+        reader.ask("CLIENT", "TRACKING", "ON", "REDIRECT", listener.ask("CLIENT", "ID"))
+        listener.ask("SUBSCRIBE", "done")
+        writer.ask("MSET", "first", 1, "second", 2)
+        reader.socket.sendall(b"EVAL \"return redis.call('GET', 'first')\" 0\r\nEVAL \"return redis.call('GET', 'second')\" 1 other\r\n")
+        self.assertEqual([reader.receive(), reader.receive()], [b"1", b"2"])
+
+        def told_of(*command: str) -> list:
+            writer.ask(*command)
+            writer.ask("PUBLISH", "done", "done")
+            return list(iter(lambda: listener.receive()[2], b"done"))
+
+        self.assertEqual({keys[0] for keys in told_of("DEL", "first", "second") if keys}, {b"first", b"second"})
+        self.assertEqual(told_of("FLUSHALL"), [None])
+
+
 class CutOffTest(ConnectionCase):
     def test_a_node_closes_those_who_wait_and_its_messages_arrive_or_close_their_subscriber(self) -> None:
         subscriber, tracker, worker = (self.connect(self.far) for _ in range(3))
@@ -101,6 +173,10 @@ class CutOffTest(ConnectionCase):
         self.assertIn(worker.file.read(1), (b"", b"-"))
         publisher.ask("PUBLISH", "news", "during the cut")
         self.assertEqual(beside.receive()[2], b"during the cut")
+        late = self.connect(self.far)
+        self.assertEqual(late.ask("PUBSUB", "NUMSUB", "later"), [b"later", 0])
+        self.assertEqual([late.ask(command, "later")[2] for command in ("SUBSCRIBE", "UNSUBSCRIBE")], [1, 0])
+        self.assertGreater(self.far.counter("subscriptions_unordered"), 0)
         cut_off(self.cluster, None)
         if beyond.file.peek(1):
             self.assertEqual(beyond.receive()[2], b"during the cut")

@@ -50,7 +50,7 @@ class SentinelTest(unittest.TestCase):
                 subscriber.get_message()
             except redis.ConnectionError:  # it connects and subscribes again with the next call
                 return False
-            with node.resp(STANDALONE) as client:
+            with node.resp() as client:  # this port counts only its node
                 return client.ask("PUBSUB", "NUMSUB", "news")[1] == 1
 
         # Only the node that is about to be cut off is asked for this name.

@@ -39,7 +39,8 @@ class Caching(harness.RespClient):
 class TrackingTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cls.enterClassContext(Cluster(4)).nodes
+        cls.nodes = cls.enterClassContext(Cluster(4, flags=("--memory-limit", "128MiB"))).nodes
+        harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cls.nodes), "the common format")
 
     def setUp(self):
         self.other = self.enterContext(self.nodes[1].resp())
@@ -128,6 +129,43 @@ class TrackingTest(unittest.TestCase):
         client = harness.wait_until(cached_before_it_expires, "a cached value with an expiry")
         client.wait_until(lambda: client.get(b"brief") is None)
 
+    def test_a_hash_is_forgotten_when_a_field_expires(self):
+        for size in 1, 3, 2000:
+            key = b"fields%d" % size
+
+            def cached_before_it_expires():
+                self.other.ask("HSET", key, *(word for number in range(size) for word in (number, "v")))
+                self.other.ask("HPEXPIRE", key, 1000, "FIELDS", 1, 0)
+                client = self.caching()
+                # The invalidations of those two writes may still be on their way.
+                self.told_until_marker(client)
+                return client if client.ask("HGET", key, 0) == b"v" else None
+
+            client = harness.wait_until(cached_before_it_expires, "a cached field with an expiry")
+            client.wait_until(lambda: key in client.told)
+
+    def test_a_script_has_its_undeclared_keys_tracked(self):
+        client = self.caching()
+        self.other.ask("SET", "{s}read", "old")
+        self.told_until_marker(client)
+        self.assertEqual(client.ask("EVAL", "return redis.call('GET', '{s}read')", 0), b"old")
+        self.other.ask("SET", "{s}read", "new")
+        client.wait_until(lambda: b"{s}read" in client.told)
+
+    def test_a_blocked_reader_is_told_at_once(self):
+        client = self.caching()
+        client.get(b"price")
+        client.send("XREAD", "BLOCK", 0, "STREAMS", "events", 0)
+        with self.nodes[0].resp() as beside:
+            harness.wait_until(lambda: b"flags=b" in beside.ask("CLIENT", "LIST"), "the reader to block")
+        self.other.ask("SET", "price", 2)
+        self.assertIn(b"price\r\n", iter(client.file.readline, b""))
+        self.other.ask("XADD", "events", "*", "field", "value")
+        self.assertEqual(client.receive()[0], b"events")
+        client.told.clear()
+        self.other.ask("XADD", "events", "*", "field", "value")
+        client.wait_until(lambda: b"events" in client.told)
+
     def test_clients_choose_their_keys(self):
         by_prefix, opts_in, opts_out = self.caching("BCAST", "PREFIX", "yes"), self.caching("OPTIN"), self.caching("OPTOUT")
         for words in (("CLIENT", "CACHING", "YES"), ("MULTI",), ("HGETALL", "yes:1"), ("EXEC",), ("GET", "no")):
@@ -167,6 +205,7 @@ class TrackingTest(unittest.TestCase):
         for number in range(400):
             client.get(b"%d" % number + b"." * 60_000)
         self.assertTrue(200 < len(client.kept) < 300, len(client.kept))
+        self.assertGreater(self.nodes[0].counter("tracked_keys_evicted"), 0)
 
     def test_mistakes_are_named(self):
         for words, why in (("TRACKING MAYBE", "syntax"), ("TRACKING ON PREFIX a", "requires BCAST"), ("TRACKING ON OPTIN OPTOUT", "compatible"),
