@@ -47,7 +47,14 @@ Result<Commit::Screened> LogCommit::ScreenPrograms(OpContext& context, Run& run)
     return std::unexpected(NothingWritten(LeaderOfLogIsChanging()));
   }
   if (log_writer_.Screen(context, run)) run.outcome.is_guess = false;
-  return run.requests.empty() ? Screened::kAnswered : Screened::kRun;
+  if (run.requests.empty()) return Screened::kAnswered;
+  // The log would refuse it afterwards, when a change of subscriptions is already being counted.
+  const size_t replies = node().logs.Of(run.coordination().bucket).replies_waiting();
+  if (replies >= node().options.operations_max && !run.requests.front().may_wait()) {
+    context.counters.Add(Count::kRefusedBusy);
+    return std::unexpected(NothingWritten(TooManyOperations()));
+  }
+  return Screened::kRun;
 }
 
 bool LogCommit::MayShareWrite(const OpContext& context, Run& group) const {

@@ -188,7 +188,8 @@ void SubscriptionQueue::RequestPlace(uint32_t database) {
   RespProgram program;
   program.database = database;
   program.subscriptions = group.id;
-  wire::ClientRequest request = RespRequestOf(program, {std::string(kRespAnyKey)});
+  // With a key of its own it shares no run with messages, which could be run again behind it.
+  wire::ClientRequest request = RespRequestOf(program, {std::string(kChannel)});
   node::ForbidGrowth(&request);
   front->Submit(
       std::move(request), [this, front, database, id = group.id](const wire::ClientReply& reply) {
