@@ -175,7 +175,8 @@ class CutOffTest(ConnectionCase):
         self.assertEqual(beside.receive()[2], b"during the cut")
         late = self.connect(self.far)
         self.assertEqual(late.ask("PUBSUB", "NUMSUB", "later"), [b"later", 0])
-        self.assertEqual([late.ask(command, "later")[2] for command in ("SUBSCRIBE", "UNSUBSCRIBE")], [1, 0])
+        late.socket.sendall(b"SUBSCRIBE later\r\nUNSUBSCRIBE later\r\n")
+        self.assertEqual([late.receive()[2], late.receive()[2]], [1, 0])
         self.assertGreater(self.far.counter("subscriptions_unordered"), 0)
         cut_off(self.cluster, None)
         if beyond.file.peek(1):

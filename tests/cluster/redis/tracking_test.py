@@ -130,18 +130,18 @@ class TrackingTest(unittest.TestCase):
         client.wait_until(lambda: client.get(b"brief") is None)
 
     def test_a_hash_is_forgotten_when_a_field_expires(self):
+        client = self.caching()
         for size in 1, 3, 2000:
-            key = b"fields%d" % size
+            key, lifetimes_ms = b"fields%d" % size, (500 << tries for tries in range(10))
 
             def cached_before_it_expires():
                 self.other.ask("HSET", key, *(word for number in range(size) for word in (number, "v")))
-                self.other.ask("HPEXPIRE", key, 1000, "FIELDS", 1, 0)
-                client = self.caching()
+                self.other.ask("HPEXPIRE", key, next(lifetimes_ms), "FIELDS", 1, 0)
                 # The invalidations of those two writes may still be on their way.
                 self.told_until_marker(client)
-                return client if client.ask("HGET", key, 0) == b"v" else None
+                return client.ask("HGET", key, 0) == b"v"
 
-            client = harness.wait_until(cached_before_it_expires, "a cached field with an expiry")
+            harness.wait_until(cached_before_it_expires, "a cached field with an expiry")
             client.wait_until(lambda: key in client.told)
 
     def test_a_script_has_its_undeclared_keys_tracked(self):

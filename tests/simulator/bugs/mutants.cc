@@ -105,6 +105,7 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.admission = IsOfAdmission(bug);
   options.plan.connections = IsOfConnections(bug);
   if (options.plan.connections) options.length = kConnectionsLength;
+  if (bug == PlantedBug::kLeaseIgnored) options.plan.focus = "clog";
   if (bug == PlantedBug::kLeaderUnwatched) options.plan.focus = "split";
   options.plan.availability = IsOfAvailability(bug);
   options.plan.sickness = IsOfSickness(bug);
