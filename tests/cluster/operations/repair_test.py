@@ -1,6 +1,7 @@
 """A node that was away, or lost its disk, comes back to the same records as the others: by hints alone, then by
 anti-entropy alone. EDDY_REPAIR_KEYS says how many keys are written; a quarter of them is deleted."""
 
+import base64
 import json
 import os
 import shutil
@@ -90,6 +91,46 @@ class RepairTest(unittest.TestCase):
             print("delivered after %.1f s" % (time.monotonic() - begun))
             self.assertEqual(self.synced(cluster.nodes), 0)
             self.assert_same(cluster, n1, n3)
+
+    def test_a_log_keeps_hints_then_keys_and_then_says_that_it_drops_them(self):
+        settings = {"EDDY_BACKGROUND_HINT_BYTES_MAX": "1MiB", "EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}
+        with harness.Cluster(3, ("--standalone-port", str(harness.STANDALONE)), environment=settings) as cluster:
+            with cluster.nodes[0].resp(harness.STANDALONE) as client:
+                client.ask("SET", "first", "v")
+                address = client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0].decode()
+            away, _, leader = sorted(cluster.nodes, key=lambda node: node.address == address)
+            # A leader compares its database once, whatever the period is.
+            harness.wait_until(lambda: leader.counter("syncs_equal") >= 2, "the leader's comparisons", REPAIR_SECONDS)
+
+            def kept(field):
+                return sum(owner[field] for node in cluster.nodes if node is not away
+                           for owner in node.admin("hints.show")["owners"])
+
+            def miss(values):
+                with leader.resp(harness.STANDALONE) as client:
+                    for start in range(0, len(values), 10):
+                        client.ask("MSET", *(word for pair in values[start:start + 10] for word in pair))
+
+            away.stop()
+            values = [("key%d" % i, "%d-" % i + "x" * 20000) for i in range(200)]
+            miss(values)
+            harness.wait_until(lambda: kept("keys") >= len(values), "a hint for every key")
+            self.assertGreater(kept("keys_without_value"), 0)
+            self.assertLess(kept("bytes"), 3 << 20)
+            self.assertNotIn(b"has dropped", leader.ctl("status").stdout)
+            away.restart()
+            harness.wait_until(lambda: kept("keys") == 0, "the hints", REPAIR_SECONDS)
+            self.assertGreaterEqual(self.counters(cluster.nodes, "hints_delivered"), len(values))
+            for key, value in values[::10]:
+                shown = away.admin("key.show", bucket_base64=base64.b64encode(b"redis:0").decode(),
+                                   key_base64=base64.b64encode(key.encode()).decode())
+                self.assertEqual([sibling["bytes"] for sibling in shown["record"]["siblings"]], [len(value)])
+
+            away.stop()
+            miss([("%d-" % i + "k" * 20000, "v") for i in range(200)])
+            harness.wait_until(lambda: kept("has_dropped"), "the limit of the keys")
+            self.assertIn(b"has dropped", leader.ctl("status").stdout)
+            self.assertIn(b"not even the keys", b" ".join(leader.ctl("doctor").stdout.split()))
 
     def test_anti_entropy_alone_fills_an_empty_disk(self):
         with harness.Cluster(3) as cluster:
