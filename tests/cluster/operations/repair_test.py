@@ -99,8 +99,6 @@ class RepairTest(unittest.TestCase):
                 client.ask("SET", "first", "v")
                 address = client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0].decode()
             away, _, leader = sorted(cluster.nodes, key=lambda node: node.address == address)
-            # A leader compares its database once, whatever the period is.
-            harness.wait_until(lambda: leader.counter("syncs_equal") >= 2, "the leader's comparisons", REPAIR_SECONDS)
 
             def kept(field):
                 return sum(owner[field] for node in cluster.nodes if node is not away

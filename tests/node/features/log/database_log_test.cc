@@ -184,6 +184,7 @@ TEST_F(DatabaseLogTest, AReplicaThatFailsDuringAVoteGetsHintsOnceTheUpgradeIsFin
                                   .disk_format = storage::kFormatVersion,
                                   .common_format = storage::kFormatVersion});
   Increment();
+  AnswerReads();
   EXPECT_TRUE(miss_a_write());
   bench_.Sync();
   EXPECT_EQ(bench_.store().hints().usage().at(Bench::Peer(3)).rows, 1U) << "not the log's row";
