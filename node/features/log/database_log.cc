@@ -66,6 +66,15 @@ PlaceMask FullReplicas(const OpContext& context, const Placement& placement) {
   return full;
 }
 
+// Such a replica refuses votes until its lease is confirmed, so one vote may not be enough.
+bool HasHintedReplicaJustReturned(const OpContext& context) {
+  const MonotonicTime since = context.now.monotonic - 2 * context.options.lease_wait;
+  return std::ranges::any_of(context.hints.notes(), [&](const auto& hinted) {
+    const std::optional<PeerIndex> peer = context.peers.Find(hinted.first);
+    return peer && context.peers.Reachable(*peer) && context.peers.UpAt(*peer) > since;
+  });
+}
+
 }  // namespace
 
 std::string LogKeyOf(std::string_view database) {
@@ -638,6 +647,11 @@ void DatabaseLog::Tick(OpContext& context) {
   }
   if (voting_) return;
   if (decided_.changes.empty()) {
+    // No hint brings the row, and comparing it reads its large old versions.
+    if (now >= voted_at_ + kEmptiesAfter && HasHintedReplicaJustReturned(context)) {
+      wants_vote_ = true;
+      voted_at_ = now;
+    }
     wants_vote_ |= backlog_.has_records() && now >= voted_at_ + kAppliesAfter;
     wants_vote_ |= row_has_changes_ && now >= voted_at_ + kEmptiesAfter;
     wants_vote_ |= row_has_messages_ && messages_.empty() && now >= voted_at_ + kEmptiesAfter;
