@@ -9,7 +9,8 @@ namespace eddy::node {
 
 void HintAnnouncer::PeerUp(OpContext& context, PeerIndex peer) {
   // Now, because the peer begins to compare as soon as its lease is confirmed.
-  if (!Advance(context, peer, &(absences_[peer] = {}))) absences_.erase(peer);
+  Absence& absence = absences_.insert_or_assign(peer, Absence()).first->second;
+  if (!Advance(context, peer, &absence)) absences_.erase(peer);
 }
 
 void HintAnnouncer::Tick(OpContext& context) {
