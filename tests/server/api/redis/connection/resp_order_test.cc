@@ -220,6 +220,8 @@ TEST_F(RespOrderTest, ExpectedRepliesEndABatchAndNothingFollowsIt) {
 }
 
 TEST_F(RespOrderTest, RoundsForEachByteDoNotJumpAtAnySize) {
+  // The clock stands still, so the connection would take turns with its own short pipelines.
+  clients_.turns().limits.burst = SIZE_MAX / 2;
   for (const uint64_t limit : {uint64_t{0}, uint64_t{1} << 30}) {
     SetLimit(limit);
     for (const std::string_view kind : {"SET", "GET", "EVAL"}) {
