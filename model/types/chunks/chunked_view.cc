@@ -119,11 +119,11 @@ const ChunkedKey::RootIndex& ChunkedKey::root_index() {
 }
 
 bool ChunkedKey::GatherFewNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
-  struct Place {
+  struct NamePlace {
     const std::string_view* name;
     Rows::value_type* row;
   };
-  std::array<Place, kFewNamesMax*(kChunkLevelsMax + 1)> room;
+  std::array<NamePlace, kFewNamesMax*(kChunkLevelsMax + 1)> room;
   size_t count = 0;
   for (const std::string_view& name : names) {
     if (std::find(names.data(), &name, name) != &name) continue;
@@ -133,9 +133,9 @@ bool ChunkedKey::GatherFewNames(std::span<const std::string_view> names, std::ve
     }
   }
   const std::span places(room.data(), count);
-  if (std::ranges::count(places, nullptr, &Place::row) > 0) return false;
+  if (std::ranges::count(places, nullptr, &NamePlace::row) > 0) return false;
   // Reading moves the siblings of a record, so none is taken before all are read.
-  for (const Place& place : places) {
+  for (const NamePlace& place : places) {
     lattice::Excerpt& excerpt = place.row->second.excerpt;
     if (!excerpt.MayHold(*place.name)) continue;
     excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == *place.name; });
