@@ -119,6 +119,12 @@ class UpgradeTest(unittest.TestCase):
         self.check_each_with("log.json", check)
         self.check_each_with("patches.json", check)
 
+    def test_hints_with_and_without_values_are_delivered(self):
+        def check(node, key, value):
+            self.assertEqual(node.ctl("hints", "wait").returncode, OK)
+            self.assertEqual(self.read(node, {"bucket": "shop", "key": key}, 1), [value])
+        self.check_each_with("hints.json", check)
+
     def test_settings_show_what_every_earlier_version_has_left(self):
         def check(node, words, field, value):
             self.assertEqual(json.loads(node.ctl(*words, "--json").stdout)[field], value)
