@@ -1,7 +1,6 @@
 """eddyctl inspect on the directories of real nodes: what they held, a running node's refused, a flipped byte found, and
 nothing changed by looking."""
 
-import glob
 import hashlib
 import json
 import os
@@ -68,7 +67,7 @@ class InspectTest(unittest.TestCase):
             self.assertEqual(absent.returncode, harness.NOT_FOUND, absent)
             self.assertEqual((contents(n1.directory), contents(n3.directory)), before, "looking has changed something")
 
-            table = max(glob.glob(os.path.join(n1.directory, "*.sst")), key=os.path.getsize)
+            table = harness.largest_table(n1.directory)
             with open(table, "r+b") as file:
                 file.seek(60)
                 byte = file.read(1)

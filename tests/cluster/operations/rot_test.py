@@ -70,10 +70,10 @@ class RotTest(unittest.TestCase):
             self.fill(cluster)
             n3 = cluster.nodes[2]
             self.assertEqual(n3.stop(), harness.STOPPED)
-            tables = sorted(glob.glob(os.path.join(n3.directory, "*.sst")), key=os.path.getsize)
-            size = os.path.getsize(tables[-1])
+            table = harness.largest_table(n3.directory)
+            size = os.path.getsize(table)
             for part in (3, 5, 8):
-                flip(tables[-1], size * part // 10)
+                flip(table, size * part // 10)
             n3.start()
             # Its trees, built at the start, find it; or a client does.
             harness.wait_until(lambda: "corrupt files were rewritten" in n3.log(), "the salvage", MEND_SECONDS)

@@ -58,6 +58,13 @@ def may_mount():
     return shutil.which("unshare") and subprocess.run(probe, capture_output=True, timeout=20).returncode == 0
 
 
+def largest_table(directory):
+    """Of a data directory, other than those of `meta`, which outgrow the tables of a few records."""
+    of_meta = os.listdir(os.path.join(directory, "meta-copy"))
+    names = [name for name in os.listdir(directory) if name.endswith(".sst") and name not in of_meta]
+    return max((os.path.join(directory, name) for name in names), key=os.path.getsize)
+
+
 class Node(local_cluster.Node):
     """A node, and clients that ask it."""
 
