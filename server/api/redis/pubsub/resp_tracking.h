@@ -43,7 +43,7 @@ class RespTracking {
  public:
   static constexpr std::string_view kChannel = "__redis__:invalidate";
 
-  // Of the door; all outlive this.
+  // All three belong to the Redis ports, and outlive this.
   RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels,
                const uint32_t* common_format);
 
