@@ -27,6 +27,12 @@ bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes
   return true;
 }
 
+// A read that names no command shows the stored record's context and value, and the changes of a run
+// are not in that record yet.
+bool NeedsStoredChanges(const Run::Request& request, const types::ChunkedKey& chunked) {
+  return request.edit.look && request.edit.look->words.empty() && chunked.changed();
+}
+
 }  // namespace
 
 Run& CollectionRuns::Begin(std::vector<EditQueue::Edit>&& edits) {
@@ -72,9 +78,11 @@ bool CollectionRuns::Advance(OpContext& context, Run& run, SlicedRuns* sliced) {
   if (!key.large) chunks_.Open(context, run, &key);
   types::ChunkedKey& chunked = *key.large->chunked;
   for (Run::Request& request : run.requests) {
+    const bool is_first = &request == &run.requests.front();
     if (!request.reply) {
       // The command would make all changes at once that the last one has left.
       if (sliced->PauseAfterSlice(context, run, SlicedRuns::Step::kRead)) return false;
+      if (!is_first && NeedsStoredChanges(request, chunked)) break;
       const size_t reached = chunked.reached().bytes;
       request.reply = RunOnLargeKey(run.time, key, request);
       const bool lacks = !request.reply;
@@ -94,7 +102,6 @@ bool CollectionRuns::Advance(OpContext& context, Run& run, SlicedRuns* sliced) {
       return false;
     }
     // The run is full. The rest waits for the next one, unless it is too much by itself.
-    const bool is_first = &request == &run.requests.front();
     if (!is_first && chunked.reached().bytes > node_.options.chunks.reach_bytes) break;
     if (!chunked.lacking().to_order.empty()) {
       // The commands before it need not wait for the score order.

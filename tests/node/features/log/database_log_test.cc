@@ -970,6 +970,51 @@ TEST_F(CompleteEntryTest, CommandsOnALargeKeyThatArriveDuringAVoteShareOneRun) {
   EXPECT_LT(records_written() - at_first, 10 * per_run);
 }
 
+// The requests of each test wait behind another one, and so take their turn together.
+class PlainReadOfLargeKeyTest : public CompleteEntryTest {
+ protected:
+  void SetUp() override { bench_.Submit(RequestOf({"DEL"})); }
+
+  void PushMany() {
+    Words words(1001, "element");
+    words.front() = "RPUSH";
+    bench_.Submit(RequestOf(words));
+  }
+  uint64_t Read(wire::GetAction action = {}) {
+    wire::ClientRequest request = IncrementRequest();
+    request.action = std::move(action);
+    return bench_.Submit(std::move(request));
+  }
+  std::string ValueIn(uint64_t ticket) {
+    const wire::ClientReply& reply = *bench_.Reply(ticket);
+    if (reply.error) return reply.error->text;
+    return reply.siblings.empty() ? "absent" : reply.siblings.front().value;
+  }
+};
+
+TEST_F(PlainReadOfLargeKeyTest, ItSeesTheStringThatHasJustReplacedACollection) {
+  PushMany();
+  bench_.Submit(RequestOf({"SET", "first"}));
+  const uint64_t first = Read();
+  bench_.Submit(RequestOf({"SET", "second"}));
+  const uint64_t second = Read();
+  // This command makes a run of its turn, although the key holds a string.
+  PushMany();
+  Settle();
+  EXPECT_EQ(ValueIn(first), "first");
+  EXPECT_EQ(ValueIn(second), "second");
+}
+
+TEST_F(PlainReadOfLargeKeyTest, ItSeesACollectionThatWasJustMadeAndItsContext) {
+  PushMany();
+  const uint64_t at_once = Read({.values = false});
+  Settle();
+  const uint64_t later = Read({.values = false});
+  Settle();
+  EXPECT_EQ(bench_.Reply(at_once)->siblings.size(), 1U);
+  EXPECT_EQ(bench_.Reply(at_once)->context, bench_.Reply(later)->context);
+}
+
 TEST_F(CompleteEntryTest, AReplicaAppliesALargeValueFromTheRowThatItHolds) {
   const std::string value(100'000, 'v');
   bench_.Submit(RequestOf({"SET", value}));
