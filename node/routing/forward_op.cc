@@ -225,6 +225,11 @@ bool ForwardOp::OnPeerDown(OpContext& context, PeerIndex peer) {
   if (!last) return false;
   if (!IsRouted()) return TryNext(context);
   if (!request_.IsWrite()) {
+    // Noticing a hung leader takes more than half a deadline, and an election is still to come. A
+    // Redis client does not retry, so its read gets as much more time as a resent write.
+    if (origin_.patient && request_.connection != 0) {
+      deadline_ = std::max(deadline_, origin_.since + 3 * context.options.deadline_default);
+    }
     leaders::Reroute(context, {origin_, std::move(request_), deadline_, {}});
     return true;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <ranges>
 #include <tuple>
 #include <utility>
@@ -36,15 +37,17 @@ constexpr Duration kTrackedFor = std::chrono::seconds(30);
 // A vote gets one more default deadline for each so many records, or bytes.
 constexpr size_t kVotedRecordsPerDeadline = 1024;
 
-Duration TimeForVote(const NodeOptions& options, const LogEntry& applied, const LogEntry& next) {
+Duration TimeToCommit(const NodeOptions& options, size_t records, size_t bytes) {
   return options.deadline_default *
-         (1 + (applied.changes.size() + next.changes.size()) / kVotedRecordsPerDeadline +
-          (applied.bytes + next.bytes) / kEntryBytesMax);
+         (1 + records / kVotedRecordsPerDeadline + bytes / kEntryBytesMax);
 }
 
-// A large vote has more time than a command. The commands behind it have run, so a late reply is
-// better than an unknown outcome, unless their client has set a deadline.
-void WaitForLargeVote(OpContext& context, LogEntry* entry) {
+Duration TimeForVote(const NodeOptions& options, const LogEntry& applied, const LogEntry& next) {
+  return TimeToCommit(options, applied.changes.size() + next.changes.size(),
+                      applied.bytes + next.bytes);
+}
+
+void ExtendDeadlinesOfReplies(OpContext& context, LogEntry* entry) {
   const Duration wait = context.options.deadline_default;
   for (LogReply& reply : entry->replies) {
     if (!reply.origin.patient || reply.deadline > context.now.monotonic + wait) continue;
@@ -52,6 +55,26 @@ void WaitForLargeVote(OpContext& context, LogEntry* entry) {
     if (const ToForwarder* const from = reply.origin.forwarder()) {
       context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * wait});
     }
+  }
+}
+
+// Large votes have more time than a command. The commands behind them have run, so a late reply is
+// better than an unknown outcome, unless their client has set a deadline.
+void WaitForLargeVotes(OpContext& context, LogEntry* decided, LogEntry* voting,
+                       std::deque<LogEntry>* open) {
+  size_t records = decided->changes.size() + voting->changes.size();
+  size_t bytes = decided->bytes + voting->bytes;
+  const auto is_large = [&] {
+    return TimeToCommit(context.options, records, bytes) > context.options.deadline_default;
+  };
+  if (is_large()) {
+    ExtendDeadlinesOfReplies(context, decided);
+    ExtendDeadlinesOfReplies(context, voting);
+  }
+  for (LogEntry& entry : *open) {
+    records += entry.changes.size();
+    bytes += entry.bytes;
+    if (is_large()) ExtendDeadlinesOfReplies(context, &entry);
   }
 }
 
@@ -629,12 +652,7 @@ void DatabaseLog::Tick(OpContext& context) {
   messages_.Confirm(context);
   if (state_ == State::kClosed && has_waiters()) Elect(context);
   if (state_ != State::kOpen) return;
-  if (voting_ &&
-      TimeForVote(node_.options, decided_, voting_->entry) > 2 * node_.options.deadline_default) {
-    WaitForLargeVote(context, &decided_);
-    WaitForLargeVote(context, &voting_->entry);
-    for (LogEntry& entry : open_) WaitForLargeVote(context, &entry);
-  }
+  if (voting_) WaitForLargeVotes(context, &decided_, &voting_->entry, &open_);
   decided_.AnswerLate(context);
   if (voting_) voting_->entry.AnswerLate(context);
   for (LogEntry& entry : open_) entry.AnswerLate(context);

@@ -561,6 +561,63 @@ TEST_F(DatabaseLogTest, AScriptWaitsForALargeVoteUnlessItsClientHasSetADeadline)
   EXPECT_EQ(bench_.Reply(patient), nullptr);
 }
 
+TEST_F(DatabaseLogTest, AReadWaitsForLargeEntriesThatAreStillToBeVotedOn) {
+  const auto put_large = [&](std::string key) {
+    bench_.Submit({.bucket = database_,
+                   .key = std::move(key),
+                   .action = wire::PutAction{.value = std::string(size_t{3} << 20, 'v')}});
+    AnswerReads();
+  };
+  Increment();
+  Elect();
+  AnswerVote();
+  // Its vote has time until this deadline, and the other replicas do not answer.
+  wire::ClientRequest slow = IncrementRequest();
+  slow.deadline = std::chrono::seconds(10);
+  bench_.Submit(slow);
+  AnswerReads();
+  const uint64_t behind_little = Get();
+  AnswerReads();
+  for (int step = 0; step < 21; ++step) bench_.Advance(std::chrono::milliseconds(100));
+  ASSERT_NE(bench_.Reply(behind_little), nullptr);
+  EXPECT_TRUE(bench_.Reply(behind_little)->error.has_value());
+
+  put_large("first");
+  put_large("second");
+  const uint64_t behind_much = Get();
+  AnswerReads();
+  for (int step = 0; step < 50; ++step) bench_.Advance(std::chrono::milliseconds(100));
+  EXPECT_EQ(bench_.Reply(behind_much), nullptr);
+  for (int step = 0; step < 30; ++step) bench_.Advance(std::chrono::milliseconds(100));
+  EXPECT_NE(bench_.Reply(behind_much), nullptr) << "it ends with the vote that fails";
+}
+
+TEST_F(DatabaseLogTest, AReadOfARedisClientGetsTwoMoreDeadlinesWhenItsLeaderFails) {
+  const auto wait = [&](int tenths_of_seconds) {
+    for (int step = 0; step < tenths_of_seconds; ++step) {
+      bench_.Advance(std::chrono::milliseconds(100));
+    }
+  };
+  wire::ClientRequest read{
+      .bucket = DatabaseLedBy(Bench::Peer(2)), .key = "n", .action = wire::GetAction{}};
+  const uint64_t native = bench_.Submit(read);
+  read.connection = 1;
+  const uint64_t patient = bench_.Submit(read);
+  read.connection = 2;
+  read.deadline = std::chrono::seconds(2);
+  const uint64_t hurried = bench_.Submit(read);
+  ASSERT_EQ(bench_.Sent<wire::ForwardRequest>(Bench::Peer(2)).size(), 3U);
+  wait(15);
+  bench_.PeerDown(Bench::Peer(2));
+  wait(6);
+  EXPECT_NE(bench_.Reply(native), nullptr);
+  EXPECT_NE(bench_.Reply(hurried), nullptr);
+  wait(38);
+  EXPECT_EQ(bench_.Reply(patient), nullptr);
+  wait(2);
+  EXPECT_NE(bench_.Reply(patient), nullptr);
+}
+
 TEST_F(DatabaseLogTest, AProgramOfAnEarlierTermIsNoPredecessor) {
   constexpr uint64_t kId = 7;
   std::vector<bool> found;
