@@ -77,7 +77,17 @@ class OrderTest(unittest.TestCase):
             each.result()
 
     def test_a_small_write_stays_behind_a_large_one_that_waits_for_memory(self):
-        self.assert_order(self.start("--memory-limit", "256MiB"), value_bytes=3_000_000, rounds_per_step=8)
+        cluster = self.start("--memory-limit", "256MiB")
+
+        def count_quorum_reads():
+            for node in cluster.nodes:
+                with node.resp(STANDALONE) as client:
+                    client.ask("INCR", "warm")
+            return sum(node.counter("log_quorum_reads") for node in cluster.nodes)
+
+        # An election and the quorum reads of a new leader get no more time behind large values.
+        wait_until(lambda: count_quorum_reads() == count_quorum_reads(), "a leader that reads its own replica", SECONDS)
+        self.assert_order(cluster, value_bytes=3_000_000, rounds_per_step=8)
 
     def test_during_backups(self):
         cluster = self.start()

@@ -27,7 +27,8 @@ def connect(node, database=0):
 
 def cut_off(cluster, node):
     """Drops all messages between this node and the others. None: the network is whole again."""
-    for each in cluster.nodes:
+    # The node itself comes first, so that all its links fail at one moment.
+    for each in sorted(cluster.nodes, key=lambda other: other is not node):
         silent = [other for other in cluster.nodes if node in (each, other) and other is not each]
         ended = each.ctl("faults", "set", json.dumps([{"peer": other.name, "drop": True, "tunnel": False} for other in silent]))
         assert ended.returncode == OK, ended
@@ -150,7 +151,13 @@ class NewClusterTest(unittest.TestCase):
                                                    for each in (signal.SIGSTOP, signal.SIGCONT)])
 
     def test_commands_run_once_and_without_an_error_while_a_partition_heals(self):
-        self.assert_counts_once(14, lambda leader: [lambda each=each: cut_off(self.cluster, each) for each in (leader, None) * 3])
+        def heal():
+            cut_off(self.cluster, None)
+            # A leader that is cut off again when only one of its links is back is given up by gossip, which takes longer than a deadline.
+            wait_until(lambda: all(member["reachable"] for node in self.cluster.nodes for member in node.admin("cluster.show")["members"]),
+                       "all links to return", SECONDS)
+
+        self.assert_counts_once(14, lambda leader: (lambda: cut_off(self.cluster, leader), heal) * 3)
 
     def test_a_long_script_travels_to_the_leader_once_and_again_when_the_leader_has_lost_it(self):
         leader = leader_of(self.cluster, "redis:14")
