@@ -59,16 +59,21 @@ class DiskFullTest(unittest.TestCase):
             if room > 0:
                 os.posix_fallocate(file.fileno(), file.tell(), room)
 
+    def has_small_logs(self, node):
+        """At its first write, RocksDB allocates up to 70 MiB for a log, which the next flush gives back."""
+        with contextlib.suppress(FileNotFoundError):
+            return all(os.stat(log).st_blocks * 512 < 1 << 20 for log in glob.glob(self.disk(node) + "/*.log"))
+        return False
+
     def fill_for_good(self, node, free_percent):
-        """RocksDB allocates 70 MiB for its log, which a flush would give back. So this ends only with a log that has none."""
+        """So that no flush can free the disk again."""
         def is_done():
             self.assertEqual(node.ctl("compact", "--member", node.name, seconds=SECONDS).returncode, harness.OK)
             self.fill_to(node, free_percent)
-            with contextlib.suppress(FileNotFoundError):
-                if all(os.stat(log).st_blocks * 512 < 1 << 20 for log in glob.glob(self.disk(node) + "/*.log")):
-                    self.fill_to(node, free_percent)
-                    return True
-            return False
+            if not self.has_small_logs(node):
+                return False
+            self.fill_to(node, free_percent)
+            return True
 
         harness.wait_until(is_done, "a full disk", SECONDS)
 
@@ -190,8 +195,12 @@ class DiskFullTest(unittest.TestCase):
         return json.loads(node.ctl("compact", "status", "--member", node.name, "--json").stdout)["nodes"][0]["file_bytes"] >> 20
 
     def fill_and_await_refusal(self, cluster, free_percent):
-        # So that only what the test deletes can free space.
-        self.assertEqual(cluster.nodes[0].ctl("compact").returncode, harness.OK)
+        def is_compacted():
+            """Background work, such as hints and the journal of the trees, may write again after the compaction's flush."""
+            self.assertEqual(cluster.nodes[0].ctl("compact").returncode, harness.OK)
+            return all(map(self.has_small_logs, cluster.nodes))
+
+        harness.wait_until(is_compacted, "disks on which only deletes can free space", SECONDS)
         for node in cluster.nodes:
             self.fill_to(node, free_percent)
         for node in cluster.nodes:
