@@ -1,5 +1,7 @@
 """Each linter, with this repository's configuration, reports a fault in a new file and accepts the same fault in an exempt one."""
 
+import contextlib
+import io
 import json
 import shutil
 import tempfile
@@ -48,15 +50,15 @@ class Headers(unittest.TestCase):
 
 
 class Linters(unittest.TestCase):
-    def findings(self, linter, files, exempt=()):
+    def findings(self, linter, files, exempt=(), units=None):
+        units = units or {"all_hot": [path for path in files if path.endswith(".cc")]}
+        units = {f"build/units/{name}.cc": "".join(f'#include "{path}"\n' for path in paths) for name, paths in units.items()}
         with tempfile.TemporaryDirectory() as folder:
             root = Path(folder)
             for name in CONFIGURATIONS:
                 shutil.copy(ROOT / name, root)
-            unit = "build/units/all_hot.cc"
-            database = [{"command": f"g++ -I{root} -DANSWER=42 -Wno-restrict -c {unit}", "file": str(root / unit)}]
-            others = {new_files.EXEMPT_LIST: "\n".join(exempt), "build/compile_commands.json": json.dumps(database),
-                      unit: "".join(f'#include "{path}"\n' for path in files if path.endswith(".cc"))}
+            database = [{"command": f"g++ -I{root} -DANSWER=42 -Wno-restrict -c {unit}", "file": str(root / unit)} for unit in units]
+            others = {new_files.EXEMPT_LIST: "\n".join(exempt), "build/compile_commands.json": json.dumps(database), **units}
             for path, text in {**files, **others}.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_text(text, encoding="utf-8")
@@ -95,6 +97,21 @@ class Linters(unittest.TestCase):
         self.assertIn("a/a.cc:1", found)
         self.assertIn("a/b.cc:1", found)
 
+    def findings_in_a_batch(self, first, second):
+        units = {f"{name}_o2": [path] for name, path in zip(linters_test.BATCHES[0], ("a/a.cc", "b/b.cc"))}
+        return self.findings("clang_tidy", {"a/a.cc": first, "b/b.cc": second}, units=units)
+
+    def test_clang_tidy_checks_every_library_of_a_batch(self):
+        self.assertIn("a/a.cc:1", self.findings_in_a_batch("typedef int First;\n", "using Second = int;\n"))
+        self.assertIn("b/b.cc:1", self.findings_in_a_batch("using First = int;\n", "typedef int Second;\n"))
+
+    def test_clang_tidy_lets_the_libraries_of_a_batch_use_the_same_private_name(self):
+        private = "namespace {\nstruct Row {};\n}\n"
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            self.assertEqual(self.findings_in_a_batch(private, private), "")
+        self.assertIn("redefinition of 'Row'", printed.getvalue())
+        self.assertIn("b/b.cc:4", self.findings_in_a_batch(private, private + "typedef int Second;\n"))
+
     def test_clang_tidy_reports_a_file_that_does_not_compile(self):
         self.assertIn("missing.h", self.findings("clang_tidy", {"a.cc": '#include "missing.h"\n'}))
 
@@ -106,6 +123,12 @@ class Linters(unittest.TestCase):
 
     def test_mypy(self):
         self.fires("mypy", "tools/a.py", "def one() -> int:\n    return 1\n", "def one():\n    return 1\n", "no-untyped-def")
+
+    def test_mypy_checks_every_file_of_a_folder_and_modules_of_the_same_name(self):
+        paths = ["tools/a.py", "tools/b.py", "other/a.py", "tools/first", "tools/second"]
+        found = self.findings("mypy", dict.fromkeys(paths, "#!/usr/bin/python3\ndef one():\n    return 1\n"))
+        for path in paths:
+            self.assertRegex(found, f"{path}:2:.*no-untyped-def")
 
     def test_mypy_leaves_out_tests_and_the_exempt_modules_that_new_code_calls(self):
         untyped = "def one():\n    return 1\n"

@@ -20,6 +20,14 @@ from new_files import new_files
 # Debian's ESLint needs this to find its modules when Node.js is not Debian's.
 DEBIAN_NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
 
+# For these libraries and programs, clang-tidy spends more time on the headers that they share than on their own sources.
+# So it reads each batch at once, in this order. resp_test is left out because server_test has another class FakeFront.
+BATCHES = [
+    ["core_test", "io_test", "node_test", "tools_test", "server_test", "simulator_test", "fuzz_replay_test"],
+    ["eddy_wire", "eddy_types", "eddy_storage", "eddy_password", "eddy_route_policy", "eddy_client_core", "eddy_insight",
+     "eddy_rocks_engine", "eddy_lua"],
+]
+
 
 def complaints(root, command, paths, **environment):
     """What the command says about the files if it fails: one text, or none."""
@@ -50,7 +58,7 @@ def preprocessor_flags(build):
 
 
 def sources_by_library(build, sources):
-    """The sources in groups, one for each library or program (tools/cmake/units.cmake); alone, where the build has no units."""
+    """The sources by library or program (tools/cmake/units.cmake). One that is in no unit is alone, under its own name."""
     left, groups = set(sources), defaultdict(list)
     files = {Path(entry["file"]) for entry in compile_commands(build)}
     for unit in sorted(file for file in files if file.parent.name == "units"):
@@ -58,7 +66,14 @@ def sources_by_library(build, sources):
             if path in left:
                 left.remove(path)
                 groups[re.sub(r"_o[g12]$", "", unit.stem)].append(path)
-    return [*groups.values(), *([path] for path in sorted(left))]
+    return {**groups, **{path: [path] for path in sorted(left)}}
+
+
+def in_batches(groups):
+    """Lists of groups: those of each of BATCHES, and every other group alone."""
+    left = dict(groups)
+    batches = [[left.pop(name) for name in names if name in left] for names in BATCHES]
+    return [*filter(None, batches), *([group] for group in left.values())]
 
 
 def reached_from(root, sources):
@@ -73,13 +88,13 @@ def reached_from(root, sources):
 
 
 def clang_tidy(root, build):
-    """Parsing library headers takes much of clang-tidy's time, so it reads the new sources of one library together."""
+    """Parsing library headers takes much of clang-tidy's time, so it reads the new sources of a library or batch together."""
     paths = new_files(root, "c++")
     sources = [path for path in paths if path.endswith(".cc")]
     groups = sources_by_library(build, sources)
     # A header is checked with the new sources that include it, and otherwise with the other such headers.
     if lone_headers := sorted(set(paths) - reached_from(root, sources)):
-        groups.append(lone_headers)
+        groups["headers"] = lone_headers
     command = ["clang-tidy-22", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
                "--header-filter=(^|/)(" + "|".join(map(re.escape, paths)) + ")$"]
     # Clang 22 rejects the consteval checks of fmt 10's own headers. The compiler checks our format strings anyway.
@@ -89,8 +104,18 @@ def clang_tidy(root, build):
         return complaints(root, command, [group[-1], "--", *flags, *(f"-include{path}" for path in group[:-1])],
                           GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # huge pages save a tenth of its time
 
+    def check_batch(batch):
+        together = check(sum(batch, []))
+        if not together or len(batch) == 1:
+            return together
+        # Private names need only be unique within a library, so what counts is the result for each one alone.
+        apart = sum(map(check, batch), [])
+        if not apart:
+            print("Each library passes, but their batch does not, which doubles the time. Rename what clashes:", *together, sep="\n")
+        return apart
+
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return sum(pool.map(check, sorted(groups, key=len, reverse=True)), [])
+        return sum(pool.map(check_batch, sorted(in_batches(groups), key=lambda batch: sum(map(len, batch)), reverse=True)), [])
 
 
 def flake8(root, _build):
@@ -99,9 +124,13 @@ def flake8(root, _build):
 
 def mypy(root, _build):
     sources = [path for path in new_files(root, "python") if "tests" not in Path(path).parts and not path.endswith("_test.py")]
+    # One folder at a time, because scripts in different folders may have the same module name.
+    folders = defaultdict(list)
+    for path in sources:
+        # mypy calls every script without a suffix __main__.
+        folders[Path(path).parent if path.endswith(".py") else path].append(path)
     with tempfile.TemporaryDirectory() as cache:
-        # One at a time, because scripts in different folders may have the same module name.
-        return [text for path in sources for text in complaints(root, ["/usr/bin/mypy", f"--cache-dir={cache}"], [path])]
+        return [text for paths in folders.values() for text in complaints(root, ["/usr/bin/mypy", f"--cache-dir={cache}"], paths)]
 
 
 def shellcheck(root, _build):
