@@ -21,4 +21,5 @@ eddy_test(node_test IN node_test
           features/log/messages/log_pages_test.cc features/commands/transactions/transaction_queues_test.cc
           features/commands/chunks/voted_chunks_test.cc
           hinted_handoff/fallbacks_test.cc quorum/read_repair_test.cc
-  LINKS eddy_node)
+  LINKS eddy_node
+  DEEP LayoutVote.ChoosesOneLayoutWhateverHappens All/LayoutVoteJudged)

@@ -30,28 +30,34 @@ endfunction()
 
 # eddy_test(NAME IN program SOURCES ... LINKS ... [GATE suite ...] [DEEP suite ...]): the unit tests of a folder. Folders share
 # programs (tests/CMakeLists.txt), because each program compiles the templates of GoogleTest and the standard library again.
-# Each suite after GATE or DEEP is a ctest entry of its own, NAME.SUITE, in that tier. The other suites are in the quick tier.
+# Each suite after GATE or DEEP is a ctest entry of its own, NAME.SUITE, in that tier. So is a single test, written as Suite.Test.
+# The other tests are in the quick tier.
 function(eddy_test name)
   cmake_parse_arguments(ARG "" "IN" "SOURCES;LINKS;GATE;DEEP" ${ARGN})
   eddy_sources(${ARG_IN} ${ARG_SOURCES})
   target_link_libraries(${ARG_IN} PRIVATE ${ARG_LINKS})
   add_dependencies(eddy_quick_tier ${ARG_IN})
 
-  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  set(apart ${ARG_GATE} ${ARG_DEEP})
-  list(TRANSFORM apart APPEND ".*")
-  list(JOIN apart ":" apart)
-  eddy_add_test(${name} quick $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=*-${apart} ${folder}/)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
+  set(apart "")
   foreach(suite ${ARG_GATE} ${ARG_DEEP})
     set(tier deep)
     if(suite IN_LIST ARG_GATE)
       set(tier gate)
     endif()
+    set(filter ${suite}.*)
+    if(suite MATCHES "[.]")
+      set(filter ${suite}*)  # with all its parameters
+    endif()
+    list(APPEND apart ${filter})
     # Long computations yield the CPU to tests with real processes, which have deadlines.
-    eddy_add_test(${name}.${suite} ${tier} nice $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${suite}.*)
+    eddy_add_test(${name}.${suite} ${tier} nice $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${filter})
     set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 1800 COST 300 ENVIRONMENT RC_PARAMS=seed=1)
   endforeach()
+
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  list(JOIN apart ":" apart)
+  eddy_add_test(${name} quick $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=*-${apart} ${folder}/)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
 # eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [QUICK | DEEP | LONG]): a test in Python 3

@@ -6,13 +6,15 @@ eddy_test(simulator_test IN simulator_test
           rewind_test.cc stream_history_test.cc stream_races_test.cc table_writer_test.cc
   LINKS eddy_sim eddy_wire
   GATE PinnedSeeds
-  DEEP Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs)
+  DEEP Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs
+       All/ScenarioFiles.EachExpectationCanFail All/ScenarioFiles.ThePlantedBugsThatItNamesBreakIt
+       Determinism.OtherSeedsGiveOtherTraces Minimize.KeepsWhatABugNeeds)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_add_test(simulator_long_test long $<TARGET_FILE:simulator_test> tests/simulator/tests/seeds_test.cc)
 eddy_add_test(simulator_rewind_long_test long $<TARGET_FILE:simulator_test> --gtest_filter=RewindSeeds.*)
 set_tests_properties(simulator_long_test simulator_rewind_long_test PROPERTIES TIMEOUT 3600 COST 900 ENVIRONMENT EDDY_LONG=1)
-eddy_python_test(log_model_test SCRIPT log_model_test.py)
+eddy_python_test(log_model_test SCRIPT log_model_test.py DEEP)
 # Both builds must be of the same sources: `./dev test --deep` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core.
