@@ -13,5 +13,6 @@ eddy_library(eddy_types
     chunks/chunked_counting.cc structures/packed_members.cc
     chunks/chunked_listing.cc chunks/chunked_pending.cc
     chunks/chunked_changes.cc chunks/chunked_view.cc excerpt_edit.cc
+    chunks/contents_change.cc chunks/own_reach.cc chunks/pending_search.cc chunks/view_marks.cc
     commands/items.cc commands/list_claims.cc string_notes.cc structures/blind_additions.cc structures/confirmed_increments.cc
   LINKS eddy_replies eddy_base eddy_items eddy_lattice fmt::fmt)

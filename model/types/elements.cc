@@ -360,8 +360,9 @@ Amount Elements::SumOfIncrements(const Element& element) const {
 
 Amount Elements::TotalOf(const Sibling& part) const {
   Amount total = DecodeAmount(part.value);
-  for (const lattice::Mark& mark : record_.marks()) {
-    if (mark.chain == part.chain && mark.seen.actor == part.dot.actor && mark.field == part.field) {
+  for (const lattice::Mark& mark :
+       std::ranges::equal_range(record_.marks(), part.field, {}, &lattice::Mark::field)) {
+    if (mark.chain == part.chain && mark.seen.actor == part.dot.actor) {
       total -= DecodeAmount(mark.total);
     }
   }

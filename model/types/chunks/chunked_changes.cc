@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/chunks/contents_change.h"
 #include "model/types/renewal.h"
 #include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/scores.h"
@@ -25,28 +26,6 @@ constexpr size_t kListRootBytes = 4096;
 // fill so many records, that one takes only a part of its usual number.
 constexpr size_t kLargeFromRecords = 4;
 constexpr size_t kLargeRootPart = 16;
-// If a record loses more siblings, counting the rest is cheaper than subtracting each.
-constexpr size_t kSubtractedMax = 8;
-
-// Whether adding it cannot change how the other siblings of its record count.
-bool CountsByItself(const Sibling& sibling) {
-  return !IsElement(sibling) || HasPosition(sibling) || IsStreamEntry(sibling.field);
-}
-
-// Whether subtracting it from the contents of its record gives what counting the rest would.
-bool IsSubtractable(const Sibling& sibling, const Contents& contents) {
-  if (!IsElement(sibling)) return true;
-  return CountsByItself(sibling) && sibling.expires_at == Sibling::kNever &&
-         sibling.timestamp < contents.written_at &&
-         (HasPosition(sibling) || IdOfEntry(sibling.field) < contents.last_entry);
-}
-
-void AddToRecordContents(const Contents& more, Contents* contents) {
-  contents->Add(more);
-  contents->until = std::min(contents->until, more.until);
-  contents->written_at = std::max(contents->written_at, more.written_at);
-  contents->last_entry = std::max(contents->last_entry, more.last_entry);
-}
 
 // When the last field of a hash expires; never for any other key.
 WallTime ExpiryOfLastField(const std::vector<Sibling>& siblings) {
@@ -68,23 +47,18 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
   for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
-  bool counts_changes = changes.expiry_changes.empty() &&
-                        changes.dropped.size() <= kSubtractedMax &&
-                        std::ranges::all_of(changes.added, CountsByItself);
+  bool has_names = std::ranges::any_of(changes.added, HasName);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
     difference -= FingerprintOf(*place);
-    counts_changes &= IsSubtractable(*place, contents);
+    has_names |= HasName(*place);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
   bytes_added_ += changes.bytes;
-  if (counts_changes) {
-    for (const size_t place : places) {
-      contents.Subtract(ContentsOf({&record.siblings()[place], 1}, terms_.now));
-    }
-    AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
-  }
+  const ContentsChange counted(excerpt, places, changes.added);
+  const bool counts_changes = changes.expiry_changes.empty() && counted.CountsApart();
+  if (counts_changes) counted.ApplyTo(terms_.now, &contents);
   const Record before = excerpt.whole() || record.siblings().empty() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   for (const lattice::ExpiryChange& change : changes.expiry_changes) {
@@ -99,8 +73,9 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   if (!changes.expiry_changes.empty() && book_ != nullptr) book_->NoteChange();
   changed_uncounted_ |= row != own_row() && !book_->whole();
   if (counts_changes) {
-    if (row != own_row() && book_->whole()) book_->Set(row->first, contents);
-    return;
+    if (row == own_row() || !book_->whole()) return;
+    // Only names can change the order of a sorted set.
+    return has_names ? Book(row->first, record, contents) : book_->Set(row->first, contents);
   }
   if (excerpt.whole() || book_->order().IsDeferred(row->first)) return Recount(row);
 

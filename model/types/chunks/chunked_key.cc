@@ -11,6 +11,8 @@
 #include "base/random.h"
 #include "base/text/text.h"
 #include "model/types/chunks/chunked_fields.h"
+#include "model/types/chunks/own_reach.h"
+#include "model/types/chunks/view_marks.h"
 #include "model/types/command.h"
 #include "model/types/reach.h"
 #include "model/types/reply.h"
@@ -289,6 +291,11 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     if (auto loaded = LoadInSlices(words)) return loaded;
   }
   Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
+  // A program that fills a new key would otherwise copy all its elements for each command.
+  if (levels_ == 0 && changed_ && limits_.elements > 0 && blind_siblings_ == 0 &&
+      book_ != nullptr && book_->chunks().empty()) {
+    reach = ReachInOwnRecord(words, total);
+  }
   if (book_ == nullptr && (reach.kind != Reach::Kind::kNames || blind_siblings_ > 0)) {
     return std::nullopt;
   }
@@ -402,8 +409,12 @@ std::optional<Result<Record>> ChunkedKey::Whole() {
   if (total.bytes > kWholeBytesMax) return Fail(Code::kTooLarge, TooLargeText(total));
   std::vector<Seen> seen;
   if (!GatherAll(&seen)) return std::nullopt;
+  std::set<const Record*> records = {&root().record()};
+  for (const Seen& one : seen) records.insert(&one.row->second.record());
   View(std::move(seen));
-  return view_;
+  // Whoever joins it may hold totals that were removed here.
+  const std::vector<const Record*> all(records.begin(), records.end());
+  return *Record::FromParts(view_.context(), view_.siblings(), AllMarksOf(all));
 }
 
 std::optional<ChunkedKey::Page> ChunkedKey::ReadPage(uint64_t first, size_t bytes) {

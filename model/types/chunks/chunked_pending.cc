@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/chunks/pending_search.h"
 #include "model/types/structures/stream.h"
 
 namespace eddy::types {
@@ -46,24 +47,12 @@ void ChunkedKey::GatherPending(const std::set<PendingRange>& ranges, std::vector
   if (ranges.empty()) return;
   std::set<std::string> chunks;
   for (const PendingRange& range : ranges) chunks.merge(book_->ChunksOf(range));
-  const std::vector<Seen> all = PendingIn(chunks);
-  const auto field_of = [](const Seen& one) { return std::string_view(one.sibling->field); };
-  for (const PendingRange& range : ranges) {
-    if (range.ids.first > range.ids.last) continue;
-    const auto bound = [&](StreamId id) { return "x" + NameOfPending(range.group, id); };
-    auto begin = std::ranges::lower_bound(all, bound(range.ids.first), {}, field_of);
-    auto end = std::ranges::upper_bound(all, bound(range.ids.last), {}, field_of);
-    for (size_t sure = 0; begin != end && sure < range.ids.count;) {
-      const std::string_view field = field_of(range.ids.backwards ? *std::prev(end) : *begin);
-      // Concurrent deliveries of one entry: the command has to see all of them, or none.
-      const auto siblings = std::ranges::equal_range(begin, end, field, {}, field_of);
-      range.ids.backwards ? end = siblings.begin() : begin = siblings.end();
-      const auto wanted = std::ranges::count_if(siblings, [&](const Seen& one) {
-        return !range.consumer || ConsumerOfPending(one.sibling->value) == *range.consumer;
-      });
-      if (wanted > 0) seen->insert(seen->end(), siblings.begin(), siblings.end());
-      if (wanted == std::ssize(siblings)) ++sure;
-    }
+  std::vector<Rows::value_type*> rows = {own_row()};
+  for (const std::string& chunk : chunks) rows.push_back(RowOf(chunk));
+  PendingSearch search(ranges);
+  for (size_t i = 0; i < rows.size(); ++i) search.Add(rows[i]->second.record(), i);
+  for (const PendingSearch::Found& found : search.Find()) {
+    seen->push_back({found.sibling, rows[found.record]});
   }
 }
 

@@ -6,7 +6,6 @@
 #include <iterator>
 #include <map>
 #include <ranges>
-#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -16,6 +15,7 @@
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/list_walk.h"
+#include "model/types/chunks/view_marks.h"
 #include "model/types/reach.h"
 #include "model/types/renewal.h"
 
@@ -51,6 +51,21 @@ class NamedElements {
   std::span<const std::string_view> names_;
   HashIndex index_;
 };
+
+// Each once: the key's own record, and those that hold the siblings.
+template <class Seen>
+std::vector<const Record*> RecordsOf(const Record& own, const std::vector<Seen>& seen) {
+  std::vector<const Record*> records;
+  records.reserve(1 + std::min(seen.size(), kFewNamesMax));
+  records.push_back(&own);
+  for (const Seen& one : seen) {
+    const Record* const record = &one.row->second.record();
+    if (record != records.back()) records.push_back(record);
+  }
+  std::ranges::sort(records);
+  records.erase(std::ranges::unique(records).begin(), records.end());
+  return records;
+}
 
 }  // namespace
 
@@ -137,6 +152,11 @@ bool ChunkedKey::GatherFewNames(std::span<const std::string_view> names, std::ve
   // Reading moves the siblings of a record, so none is taken before all are read.
   for (const NamePlace& place : places) {
     lattice::Excerpt& excerpt = place.row->second.excerpt;
+    const auto has_name = [&](const Sibling& each) {
+      return HasName(each) && NameIn(each) == *place.name;
+    };
+    // Of an element all siblings are read, or none.
+    if (excerpt.whole() || std::ranges::any_of(excerpt.record().siblings(), has_name)) continue;
     if (!excerpt.MayHold(*place.name)) continue;
     excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == *place.name; });
   }
@@ -372,12 +392,8 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
 }
 
 void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& consumer) {
-  Rows::value_type* const own = own_row();
-  std::set<Rows::value_type*> rows = {own};
   seen.reserve(seen.size() + root_index().others.size());
-  for (const Rows::value_type* last = own; const Seen& one : seen) {
-    if (std::exchange(last, one.row) != one.row) rows.insert(one.row);
-  }
+  const std::vector<const Record*> records = RecordsOf(root().record(), seen);
   std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
     return !consumer || !IsStreamConsumer(one.sibling->field) || NameIn(*one.sibling) == *consumer;
   });
@@ -400,20 +416,8 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
     }
   }
   lattice::CausalContext context;
-  std::vector<lattice::Mark> marks;
-  for (const Rows::value_type* row : rows) {
-    context.Join(row->second.record().context());
-    const auto& own_marks = row->second.record().marks();
-    marks.insert(marks.end(), own_marks.begin(), own_marks.end());
-  }
-  const auto chain = [](const lattice::Mark& mark) {
-    return std::tie(mark.field, mark.seen.actor, mark.chain);
-  };
-  // Of one chain the later one.
-  std::ranges::sort(marks, [&](const lattice::Mark& a, const lattice::Mark& b) {
-    return std::tuple(chain(a), b.seen.counter) < std::tuple(chain(b), a.seen.counter);
-  });
-  marks.erase(std::ranges::unique(marks, {}, chain).begin(), marks.end());
+  for (const Record* record : records) context.Join(record->context());
+  std::vector<lattice::Mark> marks = MarksOfTotals(records, siblings);
   auto view = Record::FromParts(std::move(context), std::move(siblings), std::move(marks));
   CHECK(view.has_value());
   view_ = *std::move(view);

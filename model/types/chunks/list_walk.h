@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <tuple>
 #include <vector>
 
-#include "base/text/short_less.h"
+#include "base/bytes.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_fields.h"
 
@@ -14,8 +16,13 @@ namespace eddy::types {
 
 // The order of a list's elements.
 inline bool PrecedesInList(const lattice::Sibling& a, const lattice::Sibling& b) {
-  if (ShortLess()(a.field, b.field)) return true;
-  return !ShortLess()(b.field, a.field) && a.dot < b.dot;
+  // The number at the start of a position nearly always decides.
+  ByteReader first(NameIn(a));
+  ByteReader second(NameIn(b));
+  const uint64_t of_a = first.BigEndian64();
+  const uint64_t of_b = second.BigEndian64();
+  if (of_a != of_b && first.ok() && second.ok()) return of_a < of_b;
+  return std::tie(a.field, a.dot) < std::tie(b.field, b.dot);
 }
 
 // Borrows the records.

@@ -1,5 +1,5 @@
 eddy_test(data_types_test IN core_test
-  SOURCES chunks/chunked_key_test.cc chunks/list_walk_test.cc
+  SOURCES chunks/chunked_key_test.cc chunks/list_walk_test.cc chunks/command_work_test.cc
           structures/common_subsequence_test.cc commands/conditional_test.cc edit_series_test.cc
           structures/geohash_test.cc
           structures/list_position_test.cc merge_test.cc structures/number_test.cc structures/registers_test.cc reply_test.cc
