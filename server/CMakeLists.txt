@@ -97,7 +97,7 @@ eddy_library(eddy_server
           store/cache_limits.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
           net/exposure.cc peers/peer_network.cc net/tls_gates.cc
           peers/busy_beacon.cc
-          admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/order_waits.cc admin/changes/region_rename.cc
+          admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc
           admin/changes/admin_cancel.cc admin/changes/bucket_moves.cc admin/changes/change_gate.cc admin/changes/change_judge.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc
           api/quorum_view.cc
@@ -109,7 +109,7 @@ eddy_library(eddy_server
           admin/crowded_slot.cc
           admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
           admin/admin_tasks.cc admin/cluster_answers.cc admin/cluster_links.cc admin/member_rounds.cc admin/changes/replica_moves.cc
-          admin/settings/settings_sync.cc admin/settings/settings_waits.cc admin/settings/previous_release.cc
+          admin/settings/settings_sync.cc admin/settings/previous_release.cc
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
           api/changes/cache_feed.cc
           config/background_rate.cc

@@ -66,6 +66,7 @@ AdminRouter::AdminRouter(const ProcessContext& context, const Parts& parts, Rand
       relay_(std::bind_front(&AdminRouter::SendRelayed, this)),
       settings_sync_(&parts.cluster, context.config.deadline,
                      std::bind_front(&PeerTransport::Ask, &parts.transport)),
+      held_replies_(&parts.cluster),
       change_desk_(&parts.shard.changes(), [this] { return parts_.shard.node().equal_since(); }),
       change_hub_(this, parts.change_feed_front),
       backups_(context.config.data_dir, parts.directory.checkpoint()),
@@ -110,13 +111,14 @@ void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) 
     if (call->Has<RowsHandler>()) return RunOnRows(std::move(request), std::move(answered));
     if (call->Has<BackupHandler>()) return RunOnBackup(std::move(request), std::move(answered));
   }
+  const AdminSubject subject{.cluster = parts_.cluster,
+                             .node = parts_.shard.node(),
+                             .now = context_.clock.Read(),
+                             .hints = parts_.shard.store().turns().hints(),
+                             .faults = parts_.faults};
   // This also refuses unknown calls.
-  answered(RunAdmin({.cluster = parts_.cluster,
-                     .node = parts_.shard.node(),
-                     .now = context_.clock.Read(),
-                     .hints = parts_.shard.store().turns().hints(),
-                     .faults = parts_.faults},
-                    request));
+  const auto run = [&] { return RunAdmin(subject, request); };
+  held_replies_.Run(subject.now.monotonic, request, run, std::move(answered));
 }
 
 void AdminRouter::RunWithDatabaseUse(wire::AdminRequest request, Front::Answered answered) {
@@ -149,45 +151,40 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                                std::set<std::string> unwritten_databases) {
   Shard& shard = parts_.shard;
   const Now now = context_.clock.Read();
-  const uint64_t log_revision = parts_.cluster.log_revisions().newest;
-  wire::AdminReply reply =
-      RunProcessCall({.cluster = parts_.cluster,
-                      .node = shard.node(),
-                      .engine = *parts_.directory.engine(),
-                      .config = context_.config,
-                      .buckets = shard.buckets(),
-                      .random = random_,
-                      .levels = parts_.levels,
-                      .now = now,
-                      .started_at = parts_.monitor.started_at(),
-                      .clients_max = parts_.clients_max,
-                      .founded_apart = parts_.transport.FoundedApart(now.monotonic),
-                      .second_copies = parts_.transport.SecondCopies(now.monotonic),
-                      .tunnels = parts_.transport.Tunnels(),
-                      .latencies = &shard.latencies(),
-                      .slow = &shard.slow(),
-                      .authority = &parts_.authority,
-                      .keys = &shard.keys(),
-                      .full_keys = &shard.full_keys(),
-                      .tracer = &shard.tracer(),
-                      .reads = &shard.reads(),
-                      .events = &parts_.monitor.events().log(),
-                      .history = &parts_.monitor.request_history(),
-                      .reclaimer = parts_.monitor.reclaimer(),
-                      .tables = &parts_.tables,
-                      .unwritten_databases = std::move(unwritten_databases),
-                      .undo = &shard.undo(),
-                      .hints = &shard.store().turns().hints(),
-                      .last_backup = &parts_.monitor.last_backup()},
-                     request);
-  parts_.monitor.last_backup().WriteOn(&backup_thread_, now.wall);
-  if (!reply.error && WantsToWait(request)) {
-    return settings_waits_.Add(std::move(reply), std::move(answered));
-  }
-  if (!reply.error && parts_.cluster.log_revisions().newest != log_revision) {
-    return order_waits_.Add(now.monotonic, parts_.cluster, std::move(reply), std::move(answered));
-  }
-  answered(std::move(reply));
+  const ProcessSubject process{.cluster = parts_.cluster,
+                               .node = shard.node(),
+                               .engine = *parts_.directory.engine(),
+                               .config = context_.config,
+                               .buckets = shard.buckets(),
+                               .random = random_,
+                               .levels = parts_.levels,
+                               .now = now,
+                               .started_at = parts_.monitor.started_at(),
+                               .clients_max = parts_.clients_max,
+                               .founded_apart = parts_.transport.FoundedApart(now.monotonic),
+                               .second_copies = parts_.transport.SecondCopies(now.monotonic),
+                               .tunnels = parts_.transport.Tunnels(),
+                               .latencies = &shard.latencies(),
+                               .slow = &shard.slow(),
+                               .authority = &parts_.authority,
+                               .keys = &shard.keys(),
+                               .full_keys = &shard.full_keys(),
+                               .tracer = &shard.tracer(),
+                               .reads = &shard.reads(),
+                               .events = &parts_.monitor.events().log(),
+                               .history = &parts_.monitor.request_history(),
+                               .reclaimer = parts_.monitor.reclaimer(),
+                               .tables = &parts_.tables,
+                               .unwritten_databases = std::move(unwritten_databases),
+                               .undo = &shard.undo(),
+                               .hints = &shard.store().turns().hints(),
+                               .last_backup = &parts_.monitor.last_backup()};
+  const auto run = [&] {
+    wire::AdminReply reply = RunProcessCall(process, request);
+    parts_.monitor.last_backup().WriteOn(&backup_thread_, now.wall);
+    return reply;
+  };
+  held_replies_.Run(now.monotonic, request, run, std::move(answered));
 }
 
 void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered) {

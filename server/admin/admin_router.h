@@ -11,10 +11,9 @@
 
 #include "base/random.h"
 #include "node/cluster/cluster.h"
-#include "server/admin/changes/order_waits.h"
+#include "server/admin/changes/held_replies.h"
 #include "server/admin/member_rounds.h"
 #include "server/admin/settings/settings_sync.h"
-#include "server/admin/settings/settings_waits.h"
 #include "server/api/changes/change_desk.h"
 #include "server/api/changes/change_hub.h"
 #include "server/api/front.h"
@@ -68,8 +67,7 @@ class AdminRouter final : private ChangeHost {
 
   // Answers the changes of settings that were decided in this turn, and the orders that it stored.
   void EndTurn() {
-    if (!settings_waits_.empty()) settings_waits_.Look(parts_.cluster);
-    if (!order_waits_.empty()) order_waits_.Look(context_.monotonic(), parts_.cluster);
+    if (!held_replies_.empty()) held_replies_.Release(context_.monotonic());
   }
   void Tick(Now now);
   // A change feed waits for the next tick.
@@ -116,8 +114,7 @@ class AdminRouter final : private ChangeHost {
   bool stopping_ = false;
   CallRelay relay_;
   SettingsSync settings_sync_;
-  SettingsWaits settings_waits_;
-  OrderWaits order_waits_;
+  HeldReplies held_replies_;
   MemberRounds rounds_;
   ChangeDesk change_desk_;  // answers the members
   ChangeHub change_hub_;    // asks them, for this node's subscribers

@@ -2,7 +2,7 @@ eddy_test(server_test IN server_test
   SOURCES admin/admin_buckets_test.cc admin/admin_looks_test.cc admin/admin_process_test.cc admin/admin_test.cc memory/admission_test.cc
          
           store/backup_keeper_test.cc api/changes/change_desk_test.cc api/changes/change_tail_test.cc net/client_memory_test.cc
-          admin/cluster_answers_test.cc admin/order_waits_test.cc
+          admin/cluster_answers_test.cc admin/held_replies_test.cc
           config/background_rate_test.cc
           config/cluster_buckets_test.cc config/command_line_test.cc config/config_test.cc monitor/disk_monitor_test.cc net/exposure_test.cc
           peers/fault_table_test.cc

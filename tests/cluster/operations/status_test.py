@@ -7,9 +7,11 @@ import shutil
 import subprocess
 import unittest
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import OK, UNHEALTHY, RespError, wait_until
+from local_cluster import ClusterError
 
 PRE_STOP = os.path.join(os.environ["EDDY_ROOT"], "docker", "helm", "eddy", "pre-stop.sh")
 # Preloaded into eddyd, whose syncs then hang while the file SWITCH exists.
@@ -36,6 +38,14 @@ def public_json(node, path):
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(f"http://{node.address}:{harness.HTTP}/admin/v1/{path}", timeout=60) as reply:
         return json.load(reply)
+
+
+def prepare_hanging_syncs(cluster, node):
+    """Returns the switch. Requires a node that has not started."""
+    switch, library = pathlib.Path(cluster.folder, "hang"), os.path.join(cluster.folder, "hang.so")
+    subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', "-o", library, "-xc", "-"], input=HANGING_SYNCS, check=True)
+    node.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    return switch
 
 
 class StatusTest(unittest.TestCase):
@@ -77,12 +87,35 @@ class StatusTest(unittest.TestCase):
             n3.wait_ready()
 
     @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
+    def test_an_order_is_not_acknowledged_while_its_sync_hangs(self):
+        with harness.Cluster(1, start=False) as cluster, ThreadPoolExecutor() as pool:
+            (node,) = cluster.nodes
+            switch = prepare_hanging_syncs(cluster, node)
+            cluster.start()
+
+            def is_acknowledged_early():
+                try:
+                    node.admin("cluster.order", changes=[{"kind": "weight", "node": "n1", "weight": 200}])
+                except ClusterError as error:  # a slow machine may keep the switch on for too long
+                    self.assertIn("could not store", str(error))
+                    return False
+                return switch.exists()
+
+            switch.touch()
+            try:
+                early = pool.submit(is_acknowledged_early)
+                wait_until(lambda: node.admin("cluster.show")["orders"], "the order to arrive")
+                self.assertIn("n1 gets weight 200", said(node, "members"))
+            finally:
+                switch.unlink()
+            self.assertFalse(early.result())
+            wait_until(lambda: node.admin("cluster.show")["members"][0]["weight"] == 200, "the order to be carried out")
+
+    @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
     def test_a_node_whose_syncs_hang_is_not_counted_on(self):
         with harness.Cluster(3, start=False) as cluster:
             n1, _, n3 = cluster.nodes
-            switch, library = pathlib.Path(cluster.folder, "hang"), os.path.join(cluster.folder, "hang.so")
-            subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', "-o", library, "-xc", "-"], input=HANGING_SYNCS, check=True)
-            n3.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            switch = prepare_hanging_syncs(cluster, n3)
             cluster.start()
 
             def status():
