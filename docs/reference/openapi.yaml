@@ -453,6 +453,7 @@ components:
         waiting: {type: array, items: {type: string}}
         askers: {type: array, items: {}}
         handed_over: {type: boolean}
+        cancelled: {type: boolean}
         members:
           type: array
           items:

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "node/cluster/log_entries.h"
 #include "node/cluster/membership.h"
 
 namespace eddy::cluster {
@@ -154,7 +155,7 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
   context.counters.Add(Count::kLayoutsChosen);
   if (reversal_ && *reversal_ == history_->newest() && !canceller_.by.empty()) {
     LayoutNote note{.version = reversal_->version(), .at = canceller_.at, .by = canceller_.by};
-    note.changes.emplace_back("the previous change is cancelled");
+    note.changes.emplace_back(kCancellationEntry);
     AddNote(std::move(note));
   }
   ReviewOrders(context.now.wall);

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "node/cluster/log_entries.h"
 #include "server/admin/admin_calls.h"
 
 namespace eddy::server {
@@ -56,6 +57,16 @@ bool MayHoldDataOfOthers(const ring::LayoutHistory& layouts, const node::Node& n
     }
   }
   return false;
+}
+
+bool IsNewestLayoutCancellation(const cluster::Cluster& cluster) {
+  const uint64_t newest = cluster.layouts()->newest().version();
+  const cluster::Settings& settings = cluster.settings();
+  if (settings.replicas_from() != 0 && settings.replicas_since() == newest) return true;
+  return std::ranges::any_of(cluster.log().notes(), [&](const cluster::LayoutNote& note) {
+    return note.version == newest &&
+           std::ranges::count(note.changes, cluster::kCancellationEntry) > 0;
+  });
 }
 
 void ShowAcceptedOrders(const cluster::Cluster& cluster, Json* answer) {
@@ -133,6 +144,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (cluster.OwesLayout()) answer["orders"].push_back("the replication factor of buckets changes");
   if (answer["member"] == false) return answer;
   answer["waiting"] = cluster.waiting().Describe(newest);
+  answer["cancelled"] = IsNewestLayoutCancellation(cluster);
   ShowAcceptedOrders(cluster, &answer);
   for (const LayoutChange& change : cluster.StagedWith({})) {
     answer["staged"].push_back(Describe(newest, change));

@@ -426,10 +426,18 @@ void AddEndedOrders(const cluster::LayoutLog& log, const cluster::LayoutLog& bef
   }
 }
 
-Json AnswerToOrder(const AdminSubject& subject, size_t count, const cluster::LayoutLog& before) {
+Json AnswerToOrder(const AdminSubject& subject, const std::vector<LayoutChange>& changes,
+                   const cluster::LayoutLog& before) {
+  const ring::Layout& newest = subject.cluster.layouts()->newest();
   const std::vector<LayoutChange>& orders = subject.cluster.orders();
-  const auto waiting = ChangeJudge(subject.cluster, subject.node, orders).Judge(orders).waiting;
-  Json answer = {{"ordered", count}};
+  auto waiting = ChangeJudge(subject.cluster, subject.node, orders).Judge(orders).waiting;
+  // Earlier orders may go on waiting while these begin.
+  std::erase_if(waiting, [&](const std::string& line) {
+    return std::ranges::none_of(changes, [&](const LayoutChange& change) {
+      return line.starts_with(Describe(newest, change) + ":");
+    });
+  });
+  Json answer = {{"ordered", changes.size()}};
   if (!waiting.empty()) answer["waiting"] = waiting;
   AddEndedOrders(subject.cluster.log(), before, &answer);
   return answer;
@@ -531,9 +539,8 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
                         ? ReadDigest(found->get<std::string>())
                         : std::nullopt;
   if (!plan) return Bad("digest must be that of the plan to be committed, 32 hexadecimal digits");
-  const size_t staged = subject.cluster.StagedWith({}).size();
-  if (Status ok = CheckOrder(subject, subject.cluster.StagedWith({})); !ok)
-    return std::unexpected(ok.error());
+  const std::vector<LayoutChange> staged = subject.cluster.StagedWith({});
+  if (Status ok = CheckOrder(subject, staged); !ok) return std::unexpected(ok.error());
   const cluster::LayoutLog before = subject.cluster.log();
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
@@ -624,7 +631,7 @@ AdminAnswer OrderCluster(const AdminSubject& subject, const Json& arguments) {
   const cluster::LayoutLog before = subject.cluster.log();
   if (Status ok = subject.cluster.Order(*changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return AnswerToOrder(subject, changes->size(), before);
+  return AnswerToOrder(subject, *changes, before);
 }
 
 }  // namespace eddy::server

@@ -155,5 +155,33 @@ class IncidentTest(unittest.TestCase):
         self.await_service()
 
 
+class DeadMemberTest(unittest.TestCase):
+    """With four members, data can move although one is dead."""
+
+    def test_a_cancellation_does_not_wait_for_it_and_its_removal_begins_at_once(self):
+        cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
+        n1, _, _, n4 = cluster.nodes
+
+        def ctl(line):
+            ended = n1.ctl(*line.split())
+            self.assertEqual(ended.returncode, OK, ended)
+            return " ".join((ended.stdout + ended.stderr).decode().split())
+
+        def begin(line):
+            ctl(line)
+            wait_until(lambda: all(len(node.admin("cluster.show")["versions"]) == 2 for node in cluster.nodes[:3]), "the change to begin")
+
+        n4.kill()
+        wait_until(lambda: [each["reachable"] for each in n1.admin("cluster.show")["members"]].count(False) == 1, "n1 to miss n4")
+        begin("cluster leave n4 --yes")
+        n1.put_new({f"key{number}": "value" for number in range(20)})
+        self.assertIn("Surplus copies from the cancelled change may take disk space until n4 is back", ctl("cluster cancel --yes --wait"))
+        ctl("cluster wait")
+
+        begin("cluster set-weight n1 200 --yes")
+        self.assertIn("Accepted, but not begun: n2 gets weight 50", ctl("cluster set-weight n2 50 --yes"))
+        self.assertNotIn("not begun: n2", ctl("cluster leave n4 --force --yes"))
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

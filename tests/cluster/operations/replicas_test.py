@@ -117,7 +117,7 @@ class ReplicasTest(unittest.TestCase):
         self.assertIn("cluster wait", said)
         command = ("timeout", "60", harness.EDDYCTL, "cluster", "wait", "--node", self.n1.address)
         with subprocess.Popen(command, stderr=subprocess.PIPE) as waiting:
-            self.assertTrue(any(b"Waiting for n5" in line for line in waiting.stderr))
+            self.assertTrue(any(b"Waiting for n5" in line and b"cluster leave n5 --force" in line for line in waiting.stderr))
             waiting.terminate()
         self.assertEqual(self.ask(self.n2, "get", "--bucket", "carts", "k7"), "v7")
         for node in self.cluster.nodes[:4]:

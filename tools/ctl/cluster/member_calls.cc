@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/text/figures.h"
 #include "ring/machine.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/wait.h"
@@ -29,8 +30,27 @@ struct Moving {
   bool settled = true;
   uint64_t version = 0;
   std::set<std::string> awaited;
-  std::set<std::string> unreachable;  // machines
+  std::set<std::string> unreachable;  // see NamesOfUnreachable
+  bool keeps_surplus = false;         // of a cancelled change, until those are back
 };
+
+// As membership commands name them: whole machines, or else single cores.
+std::set<std::string> NamesOfUnreachable(const Json& members) {
+  std::set<std::string> machines_up;
+  for (const Json& member : members) {
+    if (member.value("reachable", true))
+      machines_up.emplace(ring::MachineOf(member.at("name").get<std::string>()));
+  }
+  std::set<std::string> names;
+  for (const Json& member : members) {
+    if (member.value("reachable", true)) continue;
+    const auto name = member.at("name").get<std::string>();
+    const std::string machine(ring::MachineOf(name));
+    const std::string core = name == machine ? machine + ".core1" : name;
+    names.insert(machines_up.contains(machine) ? core : machine);
+  }
+  return names;
+}
 
 // kUnavailable if no member answers.
 Result<Moving> LookAtMoves(const GlobalOptions& global,
@@ -55,19 +75,25 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
     if (newest == nullptr || version > moving.version) newest = &answer;
     moving.version = std::max(moving.version, version);
   }
+  bool is_handed_over = true;
+  bool is_cancelled = false;
   for (const Json& answer : answers) {
     moving.fills += answer.at("fills").get<uint64_t>();
     moving.filled += answer.at("filled").get<uint64_t>();
     moving.settled = moving.settled && answer.at("versions").size() == 1 &&
                      answer.at("versions").back().get<uint64_t>() == moving.version &&
-                     answer.at("orders").empty() && answer.at("handed_over").get<bool>();
+                     answer.at("orders").empty();
+    is_handed_over = is_handed_over && answer.at("handed_over").get<bool>();
+    is_cancelled = is_cancelled || answer.value("cancelled", false);
   }
+  moving.unreachable = NamesOfUnreachable(newest->at("members"));
+  // A node deletes a surplus copy only when all replicas have confirmed the record. A cancellation
+  // is complete without that, because the former replicas have never stopped taking the writes.
+  moving.keeps_surplus = !is_handed_over && is_cancelled && !moving.unreachable.empty();
+  moving.settled = moving.settled && (is_handed_over || moving.keeps_surplus);
   for (const Json& member : newest->at("members")) {
     const bool done = member.at("reading").get<uint64_t>() == moving.version;
     if (!done) moving.awaited.insert(member.at("name").get<std::string>());
-    if (!member.value("reachable", true)) {
-      moving.unreachable.emplace(ring::MachineOf(member.at("name").get<std::string>()));
-    }
     moving.settled = moving.settled && done && !member.at("leaving").get<bool>();
   }
   return moving;
@@ -83,16 +109,34 @@ void AddNewMembers(const GlobalOptions& global, std::vector<client::Address>* ad
   }
 }
 
-// Names each machine once, and not for a brief absence. `looks` counts how often each was missed.
+// Names each of them once, and not for a brief absence. `looks` counts how often each was missed.
 void NoteUnreachableMachines(const Output& output, const Moving& moving,
                              std::map<std::string, int>* looks) {
   constexpr int kLooksMissed = 8;
   for (const std::string& name : moving.unreachable) {
     if (++(*looks)[name] != kLooksMissed) continue;
-    output.Note(
-        fmt::format("Waiting for {0}, which is unreachable. Start it; 'eddyctl doctor' says "
-                    "what to do if it is permanently lost.",
-                    name));
+    output.Note(fmt::format(
+        "Waiting for {0}, which is unreachable. Start it. If it is permanently lost, check "
+        "'eddyctl "
+        "doctor' first; its replacement ends this wait, and so does its removal with 'eddyctl "
+        "cluster leave {0} --force --yes'.",
+        name));
+  }
+}
+
+void PrintSettled(const Output& output, const Moving& moving) {
+  const std::vector<std::string> absent(moving.unreachable.begin(), moving.unreachable.end());
+  if (output.json()) {
+    Json answer = {{"layout_version", moving.version}, {"settled", true}};
+    if (moving.keeps_surplus) answer["surplus_waits_for"] = absent;
+    output.Json(answer);
+  } else if (moving.keeps_surplus) {
+    output.Line(fmt::format(
+        "Layout {} is in force. Surplus copies from the cancelled change may take disk space until "
+        "{} {} back or removed.",
+        moving.version, Listed(absent), absent.size() == 1 ? "is" : "are"));
+  } else {
+    output.Line(fmt::format("Layout {} is in force, and all data has moved.", moving.version));
   }
 }
 
@@ -177,11 +221,7 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   }
   if (const ExitCode code = final_step ? final_step() : ExitCode::kOk; code != ExitCode::kOk)
     return code;
-  if (output.json()) {
-    output.Json({{"layout_version", moving.version}, {"settled", true}});
-  } else {
-    output.Line(fmt::format("Layout {} is in force, and all data has moved.", moving.version));
-  }
+  PrintSettled(output, moving);
   return ExitCode::kOk;
 }
 

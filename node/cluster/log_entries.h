@@ -1,0 +1,12 @@
+// Entries of the layout log (node/cluster/layout_log.h) that programs look for. They are stored, so
+// their texts must not change.
+#pragma once
+
+#include <string_view>
+
+namespace eddy::cluster {
+
+// In the note of a layout that takes back a change of members.
+inline constexpr std::string_view kCancellationEntry = "the previous change is cancelled";
+
+}  // namespace eddy::cluster
