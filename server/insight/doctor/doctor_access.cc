@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "ring/machine_count.h"
 #include "server/insight/verdict/health.h"
 
 namespace eddy::insight {
@@ -75,13 +76,13 @@ void ExamineCertificates(Diagnosis* diagnosis, const NodeView& view) {
 void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
   std::vector<std::string> to_clients;
   std::vector<std::string> to_peers;
-  size_t meant = 0;
+  std::vector<std::string> open_on_purpose;
   for (const NodeFacts& node : diagnosis->nodes()) {
     ExamineCertificates(diagnosis, node.view);
     const bool clients = CounterOf(node.view, "now_open_to_clients").value_or(0) > 0;
     const bool peers = CounterOf(node.view, "now_open_to_peers").value_or(0) > 0;
     if ((clients || peers) && IsMeant(node)) {
-      ++meant;
+      open_on_purpose.push_back(node.view.member.name);
       continue;
     }
     if (clients) to_clients.push_back(node.view.member.name);
@@ -105,7 +106,7 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
                         "[tls] (see docs/operate/security.md){}",
                         Command("eddyctl cert ca"), Command("eddyctl cert node NAME"), kMeant});
   }
-  if (meant > 0) {
+  if (const size_t meant = ring::CountMachines(open_on_purpose); meant > 0) {
     good = fmt::format(
         "{} node{} unauthenticated connections, as configured (insecure = true). To require a "
         "login, create an administrator with '{}', then log in as admin and run '{}'. "

@@ -9,6 +9,8 @@
 
 #include <fmt/ranges.h>
 
+#include "ring/machine_count.h"
+
 namespace eddy::insight {
 
 namespace {
@@ -28,7 +30,7 @@ struct ReportedConfig {
     return found->second.at(value.dump());
   }
 
-  size_t nodes = 0;
+  NodeNames members;
   std::map<std::string, NodesByText> settings;  // by name and value, those that should be equal
   NodesByText not_obeyed;
   NodeNames with_faults;
@@ -37,8 +39,8 @@ struct ReportedConfig {
 };
 
 void ReportedConfig::Add(const NodeFacts& node) {
-  ++nodes;
   const std::string& name = node.view.member.name;
+  members.push_back(name);
   const std::string region = ring::ShownRegionName(node.view.member.region);
   for (const Json& setting : node.config->at("settings")) {
     const std::string section = setting.at("section").get<std::string>();
@@ -139,7 +141,7 @@ void ExamineDifferences(Diagnosis* diagnosis, const ReportedConfig& reported) {
       parts.push_back(fmt::format("{} on {}", value, Listed(names)));
     }
     // Nodes that do not know a bucket use the defaults for it.
-    if (setting.starts_with("bucket.") && said < reported.nodes) {
+    if (setting.starts_with("bucket.") && said < reported.members.size()) {
       parts.emplace_back("not set on the others");
     }
     if (parts.size() < 2) continue;
@@ -173,9 +175,9 @@ void ExamineConfiguration(Diagnosis* diagnosis, std::string& good) {
   ExamineRiskySettings(diagnosis, reported);
   ExamineIgnoredSettings(diagnosis, reported);
   ExamineDifferences(diagnosis, reported);
-  good = reported.nodes == 0 ? "not checked: no node reported its configuration"
-                             : fmt::format("consistent on {} node{}", reported.nodes,
-                                           reported.nodes == 1 ? "" : "s");
+  const size_t nodes = ring::CountMachines(reported.members);
+  good = nodes == 0 ? "not checked: no node reported its configuration"
+                    : fmt::format("consistent on {} node{}", nodes, nodes == 1 ? "" : "s");
 }
 
 }  // namespace eddy::insight

@@ -195,10 +195,10 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
                              verdict.worst.reads == Service::kServed;
     (needs_space ? without_space : others).push_back(verdict);
   }
-  for (const BucketTrouble& trouble : TroublesOf(without_space, true)) {
+  for (const BucketTrouble& trouble : TroublesOf(without_space)) {
     diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
   }
-  for (const BucketTrouble& trouble : TroublesOf(others, true, CommandToRestoreLoss(*diagnosis))) {
+  for (const BucketTrouble& trouble : TroublesOf(others, CommandToRestoreLoss(*diagnosis))) {
     if (trouble.is_closed) {
       good = trouble.text;
     } else {

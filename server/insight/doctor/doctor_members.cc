@@ -110,8 +110,10 @@ std::string ZoneToPropose(std::map<std::string, uint64_t> weight_of_zone) {
 
 void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
                   std::string& good) {
-  good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
   const std::vector<NodeView> views = ViewsOf(diagnosis->nodes());
+  const size_t count = CountNodes(views);
+  good = count == 1 ? "the only node is up and ready"
+                    : fmt::format("all {} nodes are up and ready", count);
   const std::set<std::string> askers = ListedByMembers(diagnosis->nodes(), "askers");
   for (const NodeFacts& node : diagnosis->nodes()) {
     const wire::MemberStatus& member = node.view.member;

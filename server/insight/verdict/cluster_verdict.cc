@@ -173,14 +173,12 @@ void RefineHealth(const std::vector<NodeView>& views, bool has_new_margin,
   const std::string except =
       SayLessTolerant(buckets, &BucketVerdict::serving, {.nodes = health.failures_tolerated});
   std::vector<std::string> sentences;
-  if (was_impaired && !has_regions) {
-    for (const BucketTrouble& trouble : TroublesOf(buckets, false)) {
-      health.headline += " " + AsSentence(trouble.text);
-    }
-    return;
-  }
-  for (const BucketTrouble& trouble : TroublesOf(buckets, true)) {
+  for (const BucketTrouble& trouble : TroublesOf(buckets)) {
     sentences.push_back(AsSentence(trouble.text));
+  }
+  if (was_impaired && !has_regions) {
+    for (const std::string& sentence : sentences) health.headline += " " + sentence;
+    return;
   }
   if (has_standard && sentences.empty() && except.empty() && !has_new_margin) return;
   const bool has_no_spare =
@@ -256,7 +254,7 @@ void AdviseOnBuckets(ClusterVerdict* verdict) {
         "Buckets that were lost or have no region do not recover by themselves: 'eddyctl doctor' "
         "says what to do.");
   }
-  const bool mentions_buckets = !TroublesOf(verdict->buckets, false).empty();
+  const bool mentions_buckets = !TroublesOf(verdict->buckets).empty();
   if (mentions_buckets && verdict->buckets.front().buckets.names.empty()) {
     health.advice.emplace_back("'eddyctl status' names the buckets after a login with --user.");
   }
@@ -299,17 +297,15 @@ std::string_view ServiceName(Service service) {
 
 }  // namespace
 
-std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
-                                      bool with_standard) {
-  return TroublesOf(verdicts, with_standard, Command("eddyctl backup restore LOCATION"));
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts) {
+  return TroublesOf(verdicts, Command("eddyctl backup restore LOCATION"));
 }
 
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
-                                      bool with_standard, const Command& restore) {
+                                      const Command& restore) {
   std::map<BucketSymptom, BucketNames, std::greater<>> by_symptom;
   BucketNames closed;
   for (const BucketVerdict& verdict : verdicts) {
-    if (verdict.buckets.is_standard && !with_standard) continue;
     if (verdict.worst.is_impaired()) {
       by_symptom[{.loss = verdict.buckets.loss,
                   .is_stored = verdict.is_stored,

@@ -40,12 +40,10 @@ struct BucketTrouble {
   Advice advice;
   bool is_closed = false;  // the operator has asked for it
 };
-// Leaves out the standard buckets unless `with_standard`.
-std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
-                                      bool with_standard);
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts);
 // `restore` is the command that the advice names for lost buckets.
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
-                                      bool with_standard, const Command& restore);
+                                      const Command& restore);
 
 // Of the bucket, by its listed name. Null if the user may not see the names.
 const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,

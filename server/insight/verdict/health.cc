@@ -80,10 +80,11 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
     if (const auto trees = FindMissingTrees(view)) {
       health->advice.push_back(fmt::format("{}: {}.", trees->text, trees->advice));
     }
-    if (!view.status && view.status.error().text == kOtherNodeAnswers) {
-      health->advice.push_back(fmt::format(
-          "{}: {}, as after a lost disk. 'eddyctl doctor' says how to let that node take over.",
-          view.member.name, kOtherNodeAnswers));
+    if (IsAddressTaken(view)) {
+      health->advice.push_back(
+          fmt::format("{}: another node answers at its address, as after a lost disk. 'eddyctl "
+                      "doctor' says how to let that node take over.",
+                      view.member.name));
     } else if (!view.status) {
       health->advice.push_back(
           fmt::format("{}: {}. If it is down, restart it; it catches up by itself.",
@@ -142,6 +143,11 @@ std::string NodesThat(const std::vector<std::string>& names, std::string_view st
   return fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "is" : "are", state);
 }
 
+std::string SayAllAreReady(const std::vector<NodeView>& views) {
+  const size_t nodes = CountNodes(views);
+  return nodes == 1 ? "the only node is ready" : fmt::format("all {} nodes are ready", nodes);
+}
+
 // Requires a node that is not ready or out of disk space, or a cut network.
 std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   const auto down = NamesOf(views, [](const NodeView& view) { return !view.status; });
@@ -152,8 +158,7 @@ std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   if (!unready.empty()) parts.push_back(NodesThat(unready, "not ready"));
   const auto full = NamesOf(views, IsOutOfSpace);
   if (!full.empty()) parts.push_back(NodesThat(full, "out of disk space"));
-  if (parts.empty())
-    return fmt::format("all {} nodes are ready, but {}", views.size(), SayBrokenLinks(views));
+  if (parts.empty()) return fmt::format("{}, but {}", SayAllAreReady(views), SayBrokenLinks(views));
   if (cut) parts.push_back(SayBrokenLinks(views));
   return fmt::format("{}", fmt::join(parts, ", and "));
 }
@@ -277,8 +282,7 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
                                                health.failures_tolerated == 1 ? "s" : "");
   health.verdict = Verdict::kDegraded;
   if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
-  health.state = views.size() == 1 ? "the only node is ready"
-                                   : fmt::format("all {} nodes are ready", views.size());
+  health.state = SayAllAreReady(views);
   const auto rebuilding =
       NamesOf(views, [](const NodeView& view) { return FindMissingTrees(view).has_value(); });
   if (!rebuilding.empty()) health.state = NodesThat(rebuilding, "rebuilding Merkle trees");
@@ -341,9 +345,8 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "Use at least three machines, so that each key has replicas on three of them.");
   } else {
     health.verdict = Verdict::kSafe;
-    health.headline =
-        fmt::format("SAFE: all {} nodes are ready. All keys are readable and writable. {}",
-                    views.size(), margin);
+    health.headline = fmt::format("SAFE: {}. All keys are readable and writable. {}",
+                                  SayAllAreReady(views), margin);
   }
   Advise(views, &health);
   return health;

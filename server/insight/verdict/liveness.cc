@@ -2,7 +2,18 @@
 
 #include <algorithm>
 
+#include "ring/machine_count.h"
+
 namespace eddy::insight {
+
+// A request for the status never fails with kConflict.
+bool IsAddressTaken(const NodeView& view) {
+  return view.status ? IsOtherNode(view) : view.status.error().code == Code::kConflict;
+}
+
+size_t CountNodes(const std::vector<NodeView>& views) {
+  return ring::CountMachines(views, [](const NodeView& view) { return view.member.name; });
+}
 
 std::vector<std::string> WitnessesOf(const NodeView& view, const std::vector<NodeView>& views) {
   std::vector<std::string> names;
@@ -31,7 +42,7 @@ std::vector<NodeView> AsMembersSeeThem(const std::vector<NodeView>& views) {
     if (IsUp(view, views)) {
       view.status = wire::NodeStatus{.ready = true, .layout_version = layout};
     } else if (view.ready()) {
-      view.status = Fail(Code::kUnavailable, std::string(kOtherNodeAnswers));
+      view.status = Fail(Code::kConflict, "another node answers at its address");
     }
   }
   return seen;

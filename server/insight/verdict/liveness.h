@@ -2,8 +2,8 @@
 // members report. Pure functions.
 #pragma once
 
+#include <cstddef>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "server/insight/verdict/health.h"
@@ -15,9 +15,13 @@ inline bool IsOtherNode(const NodeView& view) {
   return view.status && !view.status->node.IsNone() && view.status->node != view.member.id;
 }
 
-inline constexpr std::string_view kOtherNodeAnswers = "another node answers at its address";
+// The same, also for a result of AsMembersSeeThem.
+bool IsAddressTaken(const NodeView& view);
 
 inline bool HasAnswered(const NodeView& view) { return view.status && !IsOtherNode(view); }
+
+// The cores of one machine are one node.
+size_t CountNodes(const std::vector<NodeView>& views);
 
 // The names of the members that have answered, and report that they reach this one.
 std::vector<std::string> WitnessesOf(const NodeView& view, const std::vector<NodeView>& views);

@@ -11,6 +11,7 @@
 
 #include "base/text/figures.h"
 #include "ring/machine.h"
+#include "server/insight/verdict/liveness.h"
 #include "wire/status_layout.h"
 
 namespace eddy::insight {
@@ -227,7 +228,7 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
           name));
     } else if (!own && region.ready < region.members) {
       faults.push_back(
-          fmt::format("{} of {} nodes in {} are ready", region.ready, region.members, name));
+          fmt::format("{} of {} members in {} are ready", region.ready, region.members, name));
     }
     if (!own) continue;
     const Health part = Judge(*own, ViewsIn(views, region.name));
@@ -249,14 +250,14 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
     health = {.advice = std::move(health.advice), .partitions_impaired = layout.partition_count()};
   }
   states.insert(states.begin(), faults.begin(), faults.end());
-  health.state = states.empty() ? fmt::format("all {} nodes in {} regions are ready", views.size(),
-                                              regions.size())
+  health.state = states.empty() ? fmt::format("all {} nodes in {} regions are ready",
+                                              CountNodes(views), regions.size())
                                 : fmt::to_string(fmt::join(states, "; "));
   if (health.verdict == Verdict::kSafe) {
     health.headline = fmt::format(
         "SAFE: all {} nodes in {} regions are ready. All keys are readable and writable. They stay "
         "available if any {} node{} in each region fail{}.",
-        views.size(), regions.size(), health.failures_tolerated,
+        CountNodes(views), regions.size(), health.failures_tolerated,
         health.failures_tolerated == 1 ? "" : "s", health.failures_tolerated == 1 ? "s" : "");
     return health;
   }

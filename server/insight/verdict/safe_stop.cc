@@ -86,7 +86,7 @@ std::vector<std::string> WarnOfStop(const BucketRules& rules, std::vector<NodeVi
     if (verdict.worst.IsWorseThan((was++)->worst)) worse.push_back(std::move(verdict));
   }
   std::vector<std::string> warnings;
-  for (const BucketTrouble& trouble : TroublesOf(worse, true)) {
+  for (const BucketTrouble& trouble : TroublesOf(worse)) {
     warnings.push_back(fmt::format("while {} is down, {}", machine, trouble.text));
   }
   return warnings;

@@ -279,6 +279,35 @@ TEST_F(BucketVerdictTest, NamesTheBucketsThatTolerateFewerFailures) {
             "'audit' refuses writes. All other buckets are readable and writable.");
 }
 
+TEST_F(BucketVerdictTest, NamesTheStandardBucketsTooWhenTheyLackAQuorum) {
+  ASSERT_TRUE(table_.Set("audit", {.w = 3}) && table_.Set("carts", {}));
+  const insight::ClusterVerdict verdict = Judge(2);
+  EXPECT_THAT(verdict.health.headline, HasSubstr("'carts'"));
+  // These are the findings of doctor.
+  for (const insight::BucketTrouble& trouble : insight::TroublesOf(verdict.buckets)) {
+    EXPECT_THAT(verdict.health.headline, HasSubstr(insight::AsSentence(trouble.text)));
+  }
+}
+
+TEST_F(BucketVerdictTest, CountsTheCoresOfAMachineAsOneNode) {
+  layout_ = PlanOfMembers({{.name = "n1"}, {.name = "n1.core2"}, {.name = "n2"}, {.name = "n3"}});
+  EXPECT_THAT(Judge(0).health.headline, testing::StartsWith("SAFE: all 3 nodes are ready."));
+  layout_ = PlanOfMembers({{.name = "n1"}, {.name = "n1.core2"}, {.name = "n1.core3"}});
+  EXPECT_THAT(Judge(0).health.headline, HasSubstr("the only node is ready."));
+}
+
+TEST_F(BucketVerdictTest, DoesNotAdviseARestartWhenAnotherNodeHasTheAddressOfAMember) {
+  NodeNetwork network(layout_, table_);
+  network.Stop(layout_.members()[0].id);
+  std::vector<insight::NodeView> views = network.Views();
+  const auto advice = [&] { return insight::JudgeCluster(layout_, views, {}).health.advice; };
+  EXPECT_THAT(advice(), testing::ElementsAre(HasSubstr("restart it")));
+  for (const bool is_ready : {false, true}) {
+    views[0].status = wire::NodeStatus{.node = NodeId{2, 1}, .ready = is_ready};
+    EXPECT_THAT(advice(), testing::ElementsAre(HasSubstr("how to let that node take over")));
+  }
+}
+
 TEST_F(BucketVerdictTest, HasTheSizeOfItsBucketsOnceTheyAreCounted) {
   ASSERT_TRUE(table_.Set("audit", {.w = 3}) && table_.Set("thumbs", {.n = 1}));
   std::vector<insight::BucketVerdict> verdicts = Judge(0).buckets;

@@ -18,6 +18,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/table.h"
+#include "ring/machine_count.h"
 #include "server/insight/verdict/bucket_names.h"
 #include "storage/rocks/durable_file.h"
 #include "tools/backup/backup_folder.h"
@@ -103,8 +104,8 @@ ExitCode ReportCreation(const Output& output, const BackupCreation& creation,
   } else {
     output.Line(fmt::format(
         "{}: {} of cluster {}, {}, {} of it fetched{}", creation.path(),
-        Plural(manifest.nodes.size(), "node"), manifest.cluster, FormatBytes(manifest.bytes()),
-        FormatBytes(fetched),
+        Plural(ring::CountMachines(manifest.nodes, &BackupNode::name), "node"), manifest.cluster,
+        FormatBytes(manifest.bytes()), FormatBytes(fetched),
         rows
             ? fmt::format("; {} rows, every checksum {}", FormatCount(rows->records + rows->hints),
                           flaws.empty() ? "right" : "right except those below")
@@ -366,11 +367,11 @@ ExitCode RunVerify(GlobalOptions global, VerifyRun run) {
       output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
     }
     if (flaws.empty()) {
-      output.Line(
-          fmt::format("{}: {}{}, {}: every checksum is right", backup.path,
-                      Plural(backup.manifest->nodes.size(), "node"),
-                      newest.size() > 1 ? " of the cluster with id " + backup.cluster_id : "",
-                      FormatBytes(backup.manifest->bytes())));
+      output.Line(fmt::format(
+          "{}: {}{}, {}: every checksum is right", backup.path,
+          Plural(ring::CountMachines(backup.manifest->nodes, &BackupNode::name), "node"),
+          newest.size() > 1 ? " of the cluster with id " + backup.cluster_id : "",
+          FormatBytes(backup.manifest->bytes())));
     } else {
       output.Aside(
           fmt::format("{} is damaged: make another backup, elsewhere if this storage is failing: "

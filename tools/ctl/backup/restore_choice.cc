@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/text/figures.h"
+#include "ring/machine_count.h"
 #include "tools/backup/catalog/cluster_lineage.h"
 #include "tools/backup/covered_times.h"
 #include "tools/backup/create/backup_reports.h"
@@ -41,12 +42,13 @@ std::unexpected<ExitCode> AskForCluster(const Output& output, const RestoreFlags
   for (const std::string& id : ids) {
     const ClusterLineage::Cluster& cluster = lineage.clusters().at(id);
     const std::vector<std::string> ancestors = IdsOfAncestors(cluster);
-    details.push_back(fmt::format(
-        "Cluster {}{}{} has backups from {} to {}, the last of {} node{} and {}.", id,
-        id == target ? ", which is this one," : "",
-        ancestors.empty() ? "" : fmt::format(" (restored from {})", Listed(ancestors)),
-        cluster.oldest->id, cluster.newest->id, cluster.newest->nodes.size(),
-        cluster.newest->nodes.size() == 1 ? "" : "s", FormatBytes(cluster.newest->bytes())));
+    const size_t nodes = ring::CountMachines(cluster.newest->nodes, &BackupNode::name);
+    details.push_back(
+        fmt::format("Cluster {}{}{} has backups from {} to {}, the last of {} node{} and {}.", id,
+                    id == target ? ", which is this one," : "",
+                    ancestors.empty() ? "" : fmt::format(" (restored from {})", Listed(ancestors)),
+                    cluster.oldest->id, cluster.newest->id, nodes, nodes == 1 ? "" : "s",
+                    FormatBytes(cluster.newest->bytes())));
     details.push_back("  To restore it: " + CommandAgain(flags.verb).With("--cluster", id).Text());
   }
   return std::unexpected(output.FailOutsideCluster(error, ExitCodeOf(error.code), details));

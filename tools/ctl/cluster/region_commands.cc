@@ -80,7 +80,7 @@ std::map<std::string, std::vector<std::string>> AskWaitingRegions(const GlobalOp
 }
 
 void PrintRegions(const Output& output, const std::vector<RegionView>& regions) {
-  std::vector<std::vector<std::string>> rows = {{"region", "nodes", "ready", "role"}};
+  std::vector<std::vector<std::string>> rows = {{"region", "members", "ready", "role"}};
   std::vector<std::vector<std::string>> links = {{"from", "to", "lag", "outbox", "state"}};
   for (const RegionView& region : regions) {
     const std::string name = ring::ShownRegionName(region.name);
@@ -224,9 +224,9 @@ std::string WhyNotLost(const RegionsSeen& seen, const RegionView& lost,
                        const RegionOptions& options) {
   if (lost.answering > 0 && !(options.without_vote && options.insist)) {
     return fmt::format(
-        "{0} of the {1} nodes of region {2} still answer. Stop them for good, or drain the region "
-        "without losing writes: 'eddyctl region remove {2}'. --without-vote --insist removes it "
-        "anyway",
+        "{0} of the {1} members of region {2} still answer. Stop them for good, or drain the "
+        "region without losing writes: 'eddyctl region remove {2}'. --without-vote --insist "
+        "removes it anyway",
         lost.answering, lost.members, options.region);
   }
   if (insight::CanDecide(seen.regions) || options.without_vote || options.plan) return "";
@@ -269,7 +269,7 @@ std::string WhyNotPromoted(const RegionsSeen& seen, const std::string& name) {
   if (region->is_arbiter)
     return fmt::format("{} is an arbiter: promote a region that holds data", name);
   if (!region->can_vote) {
-    return fmt::format("only {} of the {} nodes of {} answer: start the others first",
+    return fmt::format("only {} of the {} members of {} answer: start the others first",
                        region->answering, region->members, name);
   }
   if (!insight::CanDecide(seen.regions)) return "";

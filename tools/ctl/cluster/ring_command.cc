@@ -15,6 +15,7 @@
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "client/routing.h"
+#include "ring/machine_count.h"
 #include "server/insight/verdict/bucket_rules.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/admin_json.h"
@@ -175,8 +176,9 @@ void PrintRingSummary(const Output& output, const Json& named, const std::string
       ++held.replicas;
     }
   }
+  const size_t machines = ring::CountMachines(nodes, [](const auto& each) { return each.first; });
   output.Paragraph(fmt::format("{} partitions on {} node{}; bucket {} has N = {}",
-                               partitions.size(), nodes.size(), nodes.size() == 1 ? "" : "s",
+                               partitions.size(), machines, machines == 1 ? "" : "s",
                                Quoted(bucket), partitions.at(0).at("owners").size()));
   if (layouts.size() > 1) {
     output.Paragraph(output.Typed("Data is moving to a new layout: see 'eddyctl transfers'"));

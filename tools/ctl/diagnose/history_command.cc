@@ -54,7 +54,7 @@ std::vector<std::string> RowOf(const Json& made) {
 std::vector<std::string> RowOf(const insight::Event& event) {
   constexpr size_t kNamedMax = 4;
   return {FormatWallTime(event.at), event.kind,
-          event.by.size() > kNamedMax ? fmt::format("{} nodes", event.by.size())
+          event.by.size() > kNamedMax ? fmt::format("{} members", event.by.size())
                                       : fmt::format("{}", fmt::join(event.by, ", ")),
           fmt::format("{} {}", event.node, event.text)};
 }

@@ -65,7 +65,7 @@ function starts(nodes) {
     if (last && each.at - last.at < 60000) last.names.push(...each.names);
     else found.push(each);
   }
-  return found.map(({at, names}) => ({at, text: `${names.length > 5 ? plural(names.length, 'node') : names.sort().join(', ').replace(/, ([^,]*)$/, ' and $1')} started`}));
+  return found.map(({at, names}) => ({at, text: `${names.length > 5 ? plural(names.length, 'member') : names.sort().join(', ').replace(/, ([^,]*)$/, ' and $1')} started`}));
 }
 
 function showEvents(status) {

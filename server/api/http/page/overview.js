@@ -170,10 +170,13 @@ function showEye(status) {
   const name = ring.over ?? ring.held;
   const node = status.nodes.find((each) => each.name === name);
   const asked = perSecond(10, kOperations, node && [node.name]);
-  const well = status.nodes.filter((each) => stateOf(each) === 'well').length;
+  // The cores of one machine are one node.
+  const machinesOf = (members) => new Set(members.map((each) => each.name.replace(/\.core\d+$/, ''))).size;
+  const machines = machinesOf(status.nodes);
+  const well = machines - machinesOf(status.nodes.filter((each) => stateOf(each) !== 'well'));
   const inside = node ?
     [['b', node.name], ['span', sayState(node)], ['span', node.error ? '' : `${rate(asked)} requests/s`], ['span', node.error ? '' : `${count(node.keys_estimate)} records`]] :
-    [['b', `${well} of ${status.nodes.length}`], ['span', status.nodes.length === 1 ? 'node healthy' : 'nodes healthy'],
+    [['b', `${well} of ${machines}`], ['span', machines === 1 ? 'node healthy' : 'nodes healthy'],
       ['span', asked === null ? '' : `${rate(asked)} requests/s`]];
   render($('eye'), inside, () => inside.filter((part) => part[1]).map(([kind, text]) => h(kind, {}, text)));
   const replicas = ring.owners.length / ring.partitions;
