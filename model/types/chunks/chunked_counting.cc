@@ -114,6 +114,7 @@ void ChunkedKey::Count(const std::string& chunk, const lattice::Record& record) 
   if (!book_->whole()) {
     ChunkSummary summary = SummaryOfRecord(record);
     if (summary.contents.until <= terms_.now) {
+      book_->NoteExpiry(terms_.now);
       summary.contents = ContentsOf(record.siblings(), terms_.now);
     }
     CountElements(chunk, summary);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <map>
 #include <ranges>
 #include <utility>
@@ -62,6 +63,13 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
   terms_.MakeProvisional(Random(terms.random).NextId<ActorId>());
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
+  // The book does not count the elements of the key's own record, so it would miss their expiry.
+  const auto has_just_expired = [now = terms_.now](const Sibling& each) {
+    return each.ExpiredAt(now) && !each.ExpiredAt(now - std::chrono::seconds(1)) && IsElement(each);
+  };
+  if (book_ != nullptr && std::ranges::any_of(root.siblings(), has_just_expired)) {
+    book_->NoteExpiry(terms_.now);
+  }
   own.excerpt = lattice::Excerpt(std::move(root));
 }
 
@@ -155,7 +163,6 @@ bool ChunkedKey::HasCounts() {
   const Reached by_commands = reached_;
   bool has = true;
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
-    book_->NoteExpiry(terms_.now);
     Rows::value_type* const row = Need(chunk);
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;
@@ -167,6 +174,11 @@ bool ChunkedKey::HasCounts() {
 }
 
 void ChunkedKey::Book(const std::string& chunk, const Record& record, const Contents& contents) {
+  // Any command that reads the chunk may be the first to find an element expired.
+  const auto booked = book_->chunks().find(chunk);
+  if (booked != book_->chunks().end() && booked->second.until <= terms_.now) {
+    book_->NoteExpiry(terms_.now);
+  }
   book_->Set(chunk, contents);
   if (!book_->ordered()) return;
   if (contents.counts[Type::kSortedSet] == 0) return book_->order().Set(chunk, {});

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -1314,6 +1315,26 @@ TEST(ChunkedKey, AnExpiryLeavesALongStringInPlaceOnceAllNodesReadNotes) {
   replica.Run({"EXPIRE", "9"});
   EXPECT_TRUE(replica.rows[""].siblings().front().dot == dot);
   EXPECT_EQ(IntegerIn(replica.Run({"TTL"})), 9);
+}
+
+TEST(ChunkedKey, AFieldThatHasJustExpiredIsReportedWhicheverCommandFindsIt) {
+  const Words next_expiry = {"EDDY.NEXTEXPIRY", "0"};
+  // The first field stays in the key's own record, and the last one is in a chunk.
+  for (const char* const field : {"0", "39"}) {
+    for (const Words& first : {Words{"HGET", field}, Words{"HLEN"}, next_expiry}) {
+      SCOPED_TRACE(first.front() + " " + field);
+      ChunkedReplica replica(1);
+      for (int i = 0; i < 40; ++i) replica.Run({"HSET", std::to_string(i), "v"});
+      replica.Run({"HPEXPIRE", "100", "FIELDS", "1", field});
+      replica.now += std::chrono::milliseconds(150);
+      const auto has_expired = [&](const auto& each) { return each.ExpiredAt(replica.now); };
+      ASSERT_EQ(std::ranges::any_of(replica.rows[""].siblings(), has_expired), *field == '0');
+      replica.Run(first);
+      EXPECT_GT(IntegerIn(replica.Run(next_expiry)), 0);
+      replica.now += std::chrono::seconds(2);
+      EXPECT_EQ(IntegerIn(replica.Run(next_expiry)), 0);
+    }
+  }
 }
 
 TEST(ScoreOrder, RemovingAllMembersCanBeTakenBack) {
