@@ -236,9 +236,11 @@ class CoverageTest(ChoiceCase):
             return sum(bool((redis.ask("EDDY.GET", bucket, f"{value}-{key}") or [None, []])[1]) for key in self.KEYS)
 
     def test_a_bucket_with_one_replica_does_not_stop_the_backups_of_the_others(self):
-        n1, _, n3 = self.enterContext(Cluster(3)).nodes
+        cluster = self.enterContext(Cluster(3))
+        n1, _, n3 = cluster.nodes
         for words in (("pages", "n=1"), ("locks", "n=1", "consistency=linearizable"), ("bank", "consistency=linearizable")):
             self.ctl(n1, "bucket", "create", *words, "--yes", "--wait")
+        cluster.wait_for_settings()
         for bucket in ("default", "pages", "locks", "bank"):
             self.fill(n1, bucket, "old")
         with BackupService(n1, self.place, *THIN) as service:
@@ -256,7 +258,9 @@ class CoverageTest(ChoiceCase):
             with direct.open(f"http://{n1.address}:{HTTP}/metrics", timeout=30) as metrics:
                 self.assertIn(b'eddy_backup_bucket_age_seconds{bucket="pages"}', metrics.read())
         self.backup(n1, "create", code=NOT_DONE)
-        whole, *_, newest = self.backup(n1, "list")["backups"]
+        # The service also keeps the backup that it has verified, which may be older than the last one with n3.
+        self.backup(n1, "prune", "--keep", "1")
+        whole, newest = self.backup(n1, "list")["backups"]
         self.assertEqual((whole["uncovered_buckets"], newest["uncovered_buckets"]), ([], ["locks", "pages"]))
 
         target = self.start()
@@ -275,8 +279,10 @@ class CoverageTest(ChoiceCase):
         self.backup(target, "restore", "--bucket", "default", "--exact", "--yes")
 
     def test_a_bucket_that_is_marked_as_lost_comes_from_its_last_good_backup(self):
-        n1, _, n3 = self.enterContext(Cluster(3)).nodes
+        cluster = self.enterContext(Cluster(3))
+        n1, _, n3 = cluster.nodes
         self.ctl(n1, "bucket", "create", "cache", "n=1", "--yes", "--wait")
+        cluster.wait_for_settings()
         self.fill(n1, "cache", "old")
         whole = self.backup(n1, "create")
         n3.kill()

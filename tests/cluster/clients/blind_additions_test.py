@@ -36,8 +36,10 @@ class BlindAdditionsTest(unittest.TestCase):
         cluster = self.enterContext(harness.Cluster(nodes=5, flags=["--enable-fault-injection"]))
         self.small, self.large = cluster.nodes[:2], cluster.nodes[2:]
         self.tag = next(f"{{{tag}}}" for tag in range(500) if self.is_on_the_large_side(f"{{{tag}}}"))
-        harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cluster.nodes), "the common format")
+        cluster.wait_for_format(20)
         self.fill_carts()
+        # In place of a slow replica, a node of the smaller side may have taken a value.
+        self.assertEqual(self.large[0].ctl("hints", "wait").returncode, harness.OK)
         self.set_cut(True)
         harness.wait_until(lambda: all(ask(node, "GET", f"default/{self.tag}?r=1&sloppy=false&timeout=200ms").status == 503
                                        and node.ctl("members").stdout.count(b"DEAD") == 3 for node in self.small), "the partition")

@@ -13,6 +13,7 @@ class DeleteQuorumTest(unittest.TestCase):
         for verb, bucket in ("create", "default"), ("set", "redis"):
             changed = n1.ctl("bucket", verb, bucket, "r=1", "--yes")
             self.assertEqual(changed.returncode, harness.OK, changed.stderr)
+        cluster.wait_for_settings()
         keys = [f"k{number}" for number in range(20)]
         n3.kill()
         for key in keys:
@@ -21,6 +22,7 @@ class DeleteQuorumTest(unittest.TestCase):
         n1.kill()  # with the hints for n3
         n3.start()
         n3.wait_ready()
+        harness.wait_until(lambda: all(ask(node, "GET", "default/absent?r=2").status == 404 for node in (n2, n3)), "n2 and n3 to connect")
         with n3.resp() as redis:
             self.assertEqual(redis.ask("DEL", *keys), len(keys))
         for key in keys:

@@ -38,7 +38,7 @@ def setUpModule():
     # Four nodes, so that each forwards some keys.
     cluster = unittest.enterModuleContext(harness.Cluster(4))
     n1, n2 = cluster.nodes[:2]
-    harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cluster.nodes), "the format")
+    cluster.wait_for_format(20)
     create("pages")
     for bucket, (properties, _) in BUCKETS.items():
         create(bucket, *properties)
@@ -191,9 +191,9 @@ class RegionsTest(unittest.TestCase):
         eu, us = regions.nodes
         eu.region, us.region = "eu", "us"
         regions.start()
-        harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in regions.nodes), "the format")
+        regions.wait_for_format(20)
         self.assertEqual(eu.ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
-        harness.wait_until(lambda: us.admin("settings.show")["version"] > 0, "the bucket")
+        regions.wait_for_settings()
         self.assertEqual(ask(eu, "PUT", "pages/k", "v", PAGE).status, 204)
         harness.wait_until(lambda: ask(us, "GET", "pages/k").status == 200, "the value")
         eu.kill()
@@ -204,14 +204,18 @@ class OutlineTest(KeyCase):
     BYTES = 400_000
 
     def assert_moves_nothing(self, method, target, headers, status):
-        """Returns a reply of each node."""
+        """Returns a reply of each node. A hedged read or background traffic costs another attempt, whereas a node that sends the
+        value to the one that has forwarded the request never passes."""
         def written():
-            return sum(node.counter("peer_bytes_written") for node in cluster.nodes)
-        before = written()
-        replies = [ask(node, method, target, headers=headers) for node in cluster.nodes]
-        self.assertEqual([reply.status for reply in replies], [status] * 4)
-        self.assertLess(written() - before, self.BYTES / 2, (method, target))
-        return replies
+            return sum(node["counters"]["peer_bytes_written"] for node in json.loads(n1.ctl("status", "--json").stdout)["nodes"])
+
+        def replies_without_the_value():
+            before = written()
+            replies = [ask(node, method, target, headers=headers) for node in cluster.nodes]
+            self.assertEqual([reply.status for reply in replies], [status] * 4)
+            return replies if written() - before < self.BYTES / 2 else None
+
+        return harness.wait_until(replies_without_the_value, f"{method} of {target} not to move the value")
 
     def assert_outlined(self, target, names):
         # A replica that was late for the write gets the value as a hint too.

@@ -69,11 +69,13 @@ class DiskFullTest(unittest.TestCase):
         """So that no flush can free the disk again."""
         def is_done():
             self.assertEqual(node.ctl("compact", "--member", node.name, seconds=SECONDS).returncode, harness.OK)
-            self.fill_to(node, free_percent)
-            if not self.has_small_logs(node):
-                return False
-            self.fill_to(node, free_percent)
-            return True
+            # At any moment the node may take the room for a new log.
+            with contextlib.suppress(OSError):
+                self.fill_to(node, free_percent)
+                if self.has_small_logs(node):
+                    self.fill_to(node, free_percent)
+                    return True
+            return False
 
         harness.wait_until(is_done, "a full disk", SECONDS)
 

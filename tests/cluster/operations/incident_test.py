@@ -74,6 +74,7 @@ class IncidentTest(unittest.TestCase):
             self.assertIn("it was withdrawn", waited.result())
 
     def test_a_waiting_order_survives_the_restart_of_all_nodes(self):
+        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.assertIn("Accepted, but not begun", self.ctl("cluster leave n2 --yes"))
         for node in (self.n1, self.n2):
@@ -84,6 +85,7 @@ class IncidentTest(unittest.TestCase):
         self.assertIn("n2 leaves", self.ctl("history"))
 
     def test_a_waiting_order_survives_the_loss_of_its_node(self):
+        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.ctl("bucket set redis n=2 --yes")
         wait_until(lambda: self.shown("orders", self.n2), "n2 to hear of it")
@@ -95,6 +97,7 @@ class IncidentTest(unittest.TestCase):
         self.assertRegex(self.ctl("history", self.n2), r'bucket/redis \{[^}]*"n":2')
 
     def test_a_waiting_change_of_n_survives_other_properties_or_fails_aloud(self):
+        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.ctl("bucket set redis n=2 --yes")
         self.assertNotIn("withdraws", self.ctl("bucket set redis siblings_max=20 --yes", self.n2))

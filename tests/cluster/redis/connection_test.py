@@ -7,14 +7,14 @@ import unittest
 import harness
 from harness import RESP, STANDALONE, RespError, wait_until
 from leader_failure_test import leader_of
-from replicated_log_test import BOOTSTRAP, FLAGS, SECONDS, cut_off
+from replicated_log_test import BOOTSTRAP, FLAGS, cut_off
 
 
 class ConnectionCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=BOOTSTRAP))
-        wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cls.cluster.nodes), "the common format", SECONDS)
+        cls.cluster.wait_for_format(20)
         cls.leader = leader_of(cls.cluster, "redis:0")
         cls.near, cls.far = (node for node in cls.cluster.nodes if node is not cls.leader)
 

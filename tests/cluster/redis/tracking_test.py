@@ -1,10 +1,14 @@
 """CLIENT TRACKING: a client that keeps what it has read is told to forget it, through whichever node it is changed."""
 
+import itertools
 import threading
+import time
 import unittest
 
 import harness
 from harness import Cluster, RespError
+
+OWN_WRITE_KEPT_SECONDS = 2  # after that, a node takes a replica's report for another client's write
 
 
 class Caching(harness.RespClient):
@@ -39,8 +43,9 @@ class Caching(harness.RespClient):
 class TrackingTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cls.enterClassContext(Cluster(4, flags=("--memory-limit", "128MiB"))).nodes
-        harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in cls.nodes), "the common format")
+        cluster = cls.enterClassContext(Cluster(4, flags=("--memory-limit", "128MiB")))
+        cluster.wait_for_format(20)
+        cls.nodes = cluster.nodes
 
     def setUp(self):
         self.other = self.enterContext(self.nodes[1].resp())
@@ -89,14 +94,25 @@ class TrackingTest(unittest.TestCase):
         return told - {b"marker"}
 
     def test_noloop_hides_only_the_clients_own_writes(self):
-        for mode in ((), ("BCAST",)):
-            with self.subTest(mode):
-                client, key = self.caching("NOLOOP", *mode), b"own%d" % len(mode)
-                for write in (("SET", key, 1), ("INCR", key), ("EVAL", "return redis.call('PEXPIRE', KEYS[1], 600000)", 1, key)):
-                    client.ask("GET", key)
-                    self.assertIn(client.ask(*write), (b"OK", 1, 2))
-                    client.ask("GET", key)
-                self.assertEqual(self.told_until_marker(client), set())
+        keys = (b"own:%d" % number for number in itertools.count())
+
+        def write_in_time(is_broadcast: bool):
+            # Every replica reports a change, so without prefixes the client would still hear of earlier writes to other keys.
+            key = next(keys)
+            client = self.caching("NOLOOP", *(("BCAST", "PREFIX", key.decode(), "PREFIX", "marker") if is_broadcast else ()))
+            began = time.monotonic()
+            for write in (("SET", key, 1), ("INCR", key), ("EVAL", "return redis.call('PEXPIRE', KEYS[1], 600000)", 1, key)):
+                client.ask("GET", key)
+                self.assertIn(client.ask(*write), (b"OK", 1, 2))
+                client.ask("GET", key)
+            told = self.told_until_marker(client)
+            is_conclusive = not told or time.monotonic() - began < OWN_WRITE_KEPT_SECONDS
+            return (client, key, told) if is_conclusive else None
+
+        for is_broadcast in False, True:
+            with self.subTest(is_broadcast=is_broadcast):
+                client, key, told = harness.wait_until(lambda: write_in_time(is_broadcast), "writes that the node still remembers")
+                self.assertEqual(told, set())
                 self.other.ask("SET", key, "theirs")
                 self.assertEqual(client.ask("SETNX", key, "mine"), 0)
                 client.wait_until(lambda: key in client.told)
@@ -139,7 +155,8 @@ class TrackingTest(unittest.TestCase):
                 self.other.ask("HPEXPIRE", key, next(lifetimes_ms), "FIELDS", 1, 0)
                 # The invalidations of those two writes may still be on their way.
                 self.told_until_marker(client)
-                return client.ask("HGET", key, 0) == b"v"
+                # The node asks for the expiry beside the first read, so it has done that by the end of the second.
+                return client.ask("HGET", key, 0) == client.ask("HGET", key, 0) == b"v"
 
             harness.wait_until(cached_before_it_expires, "a cached field with an expiry")
             client.wait_until(lambda: key in client.told)

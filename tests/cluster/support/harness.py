@@ -151,6 +151,14 @@ class Cluster(local_cluster.Cluster):
         super().close()
         shutil.rmtree(self.folder)
 
+    def wait_for_format(self, number):
+        """New nodes may be ready before they have agreed on the newest format, and never do if one of them is stopped first."""
+        wait_until(lambda: all(node.counter("now_common_format") >= number for node in self.nodes), "the common format", READY_SECONDS)
+
+    def wait_for_settings(self):
+        """Most commands that change a setting end when one node has it."""
+        wait_until(lambda: len({node.admin("settings.show")["version"] for node in self.nodes}) == 1, "all nodes to have the settings")
+
     def end_penalties(self):
         """Lets the first replicas lead again, whatever earlier tests have done to them."""
         ctl = self.nodes[0].ctl
