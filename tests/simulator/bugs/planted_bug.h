@@ -122,6 +122,8 @@ enum class PlantedBug : uint16_t {
   kEvictNever,         // the keys that the evictor names are not deleted
   kEvictsPersistent,   // a volatile policy evicts keys that have no expiry
   kCreditUnlimited,    // writers never wait for eviction
+  kGrowthUnreserved,   // a batch in a cache is sent without its reserved bytes
+  kReserveIgnored,     // the leader does not stop a batch at its reserved bytes
   kCountsExpired,      // the counts of keys do not notice that time passes
   kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
   kReceiptsDropped,    // a batch travels without the receipts of its commands
@@ -409,6 +411,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "evict-never",
                         "evicts-persistent",
                         "credit-unlimited",
+                        "growth-unreserved",
+                        "reserve-ignored",
                         "counts-expired",
                         "flush-dropped",
                         "receipts-dropped",
@@ -627,7 +631,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kGroupRepeats,         PlantedBug::kLogReadTorn,
     PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold,
     PlantedBug::kFilterLooksEmpty,     PlantedBug::kHintOfUndecidedEntry,
-    PlantedBug::kHintCountsAsVote};
+    PlantedBug::kHintCountsAsVote,     PlantedBug::kGrowthUnreserved,
+    PlantedBug::kReserveIgnored};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -23,6 +23,13 @@ namespace {
 // Lua reads it every so many steps, which makes the time limit a limit of steps.
 constexpr Duration kScriptClockStep = std::chrono::milliseconds(2);
 
+std::string WithoutReservation(std::string_view packed) {
+  auto program = server::RespProgram::Unpack(packed);
+  CHECK(program.has_value());
+  program->reserved_bytes.reset();
+  return program->Pack();
+}
+
 }  // namespace
 
 class SimServer::Connection final : public server::Outlet {
@@ -94,7 +101,8 @@ SimServer::SimServer(Setting setting, Random random)
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);
     clients_.logged_databases[database] = bucket.keeps_log();
   }
-  if (setting_.plan->redis && setting_.plan->redis->has_log)
+  // A scenario has no Redis plan, and sets the limits of its buckets itself.
+  if (!setting_.plan->redis || setting_.plan->redis->has_log)
     clients_.size_limits().Follow(Buckets(), {}, {});
   if (setting_.plan->connections) {
     connection_faults_.emplace(
@@ -273,13 +281,16 @@ wire::NodeStatus SimServer::Status() {
 
 node::ProgramOutput SimServer::RunProgram(const node::ProgramInput& input) {
   node::ProgramInput planted = input;
-  std::string torn;
+  std::string altered;
   if (setting_.bug == PlantedBug::kBatchTorn && random_.Chance(1, 4)) {
     auto program = server::RespProgram::Unpack(input.program);
     if (program->commands.size() == 3) {
       program->commands.back() = PackWords(std::vector<std::string_view>{"PING"});
-      planted.program = torn = program->Pack();
+      planted.program = altered = program->Pack();
     }
+  }
+  if (setting_.bug == PlantedBug::kReserveIgnored) {
+    planted.program = altered = WithoutReservation(input.program);
   }
   node::ProgramOutput output =
       server::RunRespProgram({.front = this, .clients = &clients_, .authority = nullptr}, planted);
@@ -316,6 +327,13 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     auto step = *server::RespProgram::Unpack(UnpackWords(edit->words)->at(1));
     step.watched.clear();
     *request = server::RespRequestOf(step, {request->key});
+  }
+  if (setting_.bug == PlantedBug::kGrowthUnreserved && edit != nullptr &&
+      FirstWord(edit->words) == node::kProgramCommand) {
+    auto words = *UnpackWords(edit->words);
+    const std::string program = WithoutReservation(words.at(1));
+    words[1] = program;
+    edit->words = PackWords(words);
   }
   if (setting_.bug == PlantedBug::kLogReadTorn && edit != nullptr &&
       edit->words.contains(PackWords(std::vector<std::string_view>{"MGET", "left"}))) {

@@ -170,10 +170,14 @@ void ScenarioParser::ParseBucket(Words& words) {
       has.ttl = std::chrono::duration_cast<milliseconds>(words.TakeTime());
     } else if (word == "siblings-max") {
       has.siblings_max = static_cast<uint32_t>(words.TakeNumber("siblings-max", 1, 10'000));
+    } else if (word == "bytes-max") {
+      has.bytes_max = words.TakeNumber("bytes-max", 1, 1'000'000'000);
+    } else if (word == "volatile-lru") {
+      has.eviction = node::EvictionPolicy::kVolatileLru;
     } else {
       words.Wrong(
           fmt::format("{} is no property of a bucket: those are n, r, w, pr, pw, lww, "
-                      "strict, linearizable, log, ttl and siblings-max",
+                      "strict, linearizable, log, ttl, siblings-max, bytes-max and volatile-lru",
                       Quoted(word)));
     }
   }

@@ -5,7 +5,7 @@
 //
 //   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order" | "no-link-reports"
 //           | "bucket" NAME [n N] [r N] [w N] [pr N] [pw N] [lww] [strict] [ttl TIME]
-//                      [siblings-max N] [linearizable] [log]
+//                      [siblings-max N] [linearizable] [log] [bytes-max N] [volatile-lru]
 //           | "machine" NODE NODE..         cores of one machine; each is n0, n1, .. or a spare
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
