@@ -27,8 +27,8 @@ bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes
   return true;
 }
 
-// A read that names no command shows the stored record's context and value, and the changes of a run
-// are not in that record yet.
+// A read that names no command shows the stored record's context and value, and the changes of a
+// run are not in that record yet.
 bool NeedsStoredChanges(const Run::Request& request, const types::ChunkedKey& chunked) {
   return request.edit.look && request.edit.look->words.empty() && chunked.changed();
 }
