@@ -235,8 +235,10 @@ void RespTracking::LookForExpiry(Front* front, uint32_t database, const std::str
   if (common_format_ >= storage::kFormatOfTrackedReads) {
     const std::string since = std::to_string((read_at - kExpiredLately).time_since_epoch().count());
     return front->Submit(RespSteps::Way::Command(database, key, {"EDDY.NEXTEXPIRY", since}),
-                         [this, key, read_at](const wire::ClientReply& reply) {
-                           if (reply.error) return Expires(key, read_at);
+                         [this, front, key, read_at](const wire::ClientReply& reply) {
+                           // A large hash reports an expired field for only so long.
+                           const bool is_late = front->now().wall - read_at >= kExpiredLately;
+                           if (reply.error || is_late) return Expires(key, read_at);
                            const std::chrono::milliseconds next(NumberIn(reply));
                            if (next.count() > 0) Expires(key, WallTime(next));
                          });

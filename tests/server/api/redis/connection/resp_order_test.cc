@@ -380,6 +380,24 @@ TEST_F(RespOrderTest, ANodeThatCannotReadClosesThoseWhoWaitForNews) {
   EXPECT_FALSE(sentinel.closed() || spread.closed() || connection_.closed());
 }
 
+TEST_F(RespOrderTest, AClientForgetsAKeyWhoseNextExpiryWasLookedUpTooLate) {
+  clients_.common_format = storage::kFormatOfTrackedReads;
+  front_.AnswerNext({});
+  Send("HELLO 3\r\nCLIENT TRACKING ON\r\n");
+  front_.holds = true;
+  for (const int delay_ms : {999, 1000}) {
+    front_.held.clear();
+    Send("HGET key" + std::to_string(delay_ms) + " field\r\n");
+    ASSERT_EQ(front_.held.size(), 2U) << "the read and the look-up";
+    front_.Advance(std::chrono::milliseconds(delay_ms));
+    std::string sent = Answer(0, {.result = ":0\r\n"});
+    sent += Answer(1, {.result = ":0\r\n"});
+    clients_.tracking().Expire(front_.now());
+    sent += Send("");
+    EXPECT_EQ(sent.contains("invalidate"), delay_ms == 1000) << sent;
+  }
+}
+
 TEST_F(RespOrderTest, AMessageStaysBehindAnInvalidationThatWaitsForItsRead) {
   front_.AnswerNext({});
   Send("HELLO 3\r\nSUBSCRIBE news\r\nCLIENT TRACKING ON\r\n");
