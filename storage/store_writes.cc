@@ -283,6 +283,8 @@ Status Store::LimitHint(const StoreVerb& verb, std::string_view stored,
                               hints_.bytes_max()));
     }
   }
+  // The hint is refused although its key is kept, so alerts learn that the limit has been reached.
+  if (!hints_.HasRoomForValue(owner)) hints_.CountRefusal(owner, /*is_dropped=*/false);
   *record = HintNoteFor(*record);
   return {};
 }

@@ -61,6 +61,8 @@ TEST_F(HintNoteTest, AReplicaKeepsTheKeyAndAFallbackNodeRefuses) {
   EXPECT_TRUE(Hint("key", Value(2, 5000), HintOverflow::kNoteIfIncluded));
   EXPECT_EQ(NotedBytes(RowOf("key")), Value(2, 5000).size());
   EXPECT_EQ(ledger().usage().at(kAway).notes, 1U);
+  EXPECT_EQ(ledger().refused(), 2U) << "neither value was stored";
+  EXPECT_EQ(ledger().dropped(), 0U);
   EXPECT_FALSE(ledger().HasDropped(kAway));
   EXPECT_EQ(FormatOfRows(&engine_), kFormatOfHintNotes);
   EXPECT_FALSE(Hint("key", Value(3, 1), HintOverflow::kRefuse)) << "a note is no copy";

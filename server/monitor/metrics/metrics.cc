@@ -127,7 +127,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"hints_corrupt",
      "Hints discarded because they were corrupt. Anti-entropy repairs the replica instead."},
     {"hints_refused",
-     "Hints not stored because the hints for that replica had reached hint_bytes_max."},
+     "Hints not stored because the hints for that replica had reached hint_bytes_max. A replica "
+     "may still keep their keys."},
     {"hints_dropped",
      "Writes of which this replica kept not even the key for another one, because of "
      "hint_bytes_max. Anti-entropy repairs them."},
