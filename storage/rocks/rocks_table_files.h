@@ -32,7 +32,9 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
   // Calls `read`, during which this thread opens no table, and gets only blocks of up to
   // kBlockBytesMax that are wholly in the page cache. False: something was refused, and the result
   // of `read` must be ignored. Also false, without the call, while another thread waits for the
-  // disk to open a table, because RocksDB holds a lock then that `read` might need.
+  // disk to open a table, because RocksDB holds a lock then that `read` might need. `read`
+  // can still wait for an opening that begins after this check, or is between two system calls,
+  // because RocksDB takes that lock before it asks the file system.
   [[nodiscard]] bool ReadWithoutWaiting(const std::function<void()>& read);
 
   uint64_t bytes_read_without_waiting() const { return bytes_read_without_waiting_; }
