@@ -1103,6 +1103,20 @@ paths:
             application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/buckets.pace:
+    get:
+      operationId: bucketsPace
+      tags: [admin]
+      summary: "Returns how long the drop of a closed bucket should pause, and shows it as a task."
+      parameters:
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/buckets.page:
     post:
       operationId: bucketsPage
@@ -1116,6 +1130,7 @@ paths:
               type: object
               properties:
                 "slots": {type: array, items: {type: array, items: {type: integer, format: int64}}}
+                "buckets_base64": {type: array, items: {type: string, format: byte}}
                 "cursor": {type: string, format: byte}
                 "node": {type: string}
       responses:

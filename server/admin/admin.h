@@ -12,6 +12,8 @@
 
 namespace eddy::server {
 
+class DropPasses;
+
 // What is looked at. Without `faults` the calls for them are refused, also kUnsupported.
 struct AdminSubject {
   cluster::Cluster& cluster;
@@ -19,6 +21,7 @@ struct AdminSubject {
   Now now;
   const storage::HintLedger& hints;
   FaultTable* faults = nullptr;
+  DropPasses* drops = nullptr;  // null: it lists no keys
 };
 
 // kUnsupported for a call that is not known, kInvalidArgument for arguments that it does not take;

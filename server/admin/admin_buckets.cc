@@ -34,6 +34,15 @@ namespace {
 
 constexpr size_t kSlotRangesMax = 1024;
 
+using NamedBuckets = std::set<std::string, std::less<>>;  // empty: all
+
+// Items count for the parent of their table.
+bool IsCountedIn(const NamedBuckets& buckets, std::string_view bucket) {
+  const auto table = OrderedBucket::Parse(bucket);
+  if (table && table->kind != OrderedBucket::Kind::kItems) return false;
+  return buckets.empty() || buckets.contains(table ? ListedParent(table->parent) : bucket);
+}
+
 // A large collection is stored as the key's own record followed by chunks, and a page can end
 // between them. The cursor therefore carries what is known about the key so far.
 enum class CountedKey : char { kNotYet = 'n', kCounted = 'c', kExpired = 'e' };
@@ -87,7 +96,8 @@ Result<std::vector<ring::TokenRange>> ReadSlotRanges(const nlohmann::ordered_jso
 // Adds up the rows of one page, which it must be given in storage order.
 class BucketCounter {
  public:
-  BucketCounter(WallTime now, const BucketsCursor& start) : now_(now), state_(start.key) {
+  BucketCounter(WallTime now, NamedBuckets buckets, const BucketsCursor& start)
+      : now_(now), buckets_(std::move(buckets)), state_(start.key) {
     if (storage::DecodeKey(start.row)) key_ = storage::KeyWithoutChunk(start.row);
   }
 
@@ -106,10 +116,9 @@ class BucketCounter {
     }
     ++records_;
     bytes_ += place.size() + row.size();
-    if (!key) return true;
+    if (!key || !IsCountedIn(buckets_, key->bucket)) return true;
     const auto table = OrderedBucket::Parse(key->bucket);
-    const bool is_item = table && table->kind == OrderedBucket::Kind::kItems &&
-                         table->id != OrderedBucket::kSystemId;
+    const bool is_item = table && table->id != OrderedBucket::kSystemId;
     if (!is_item && !node::BucketTable::IsOfClients(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
@@ -186,6 +195,7 @@ class BucketCounter {
   }
 
   const WallTime now_;
+  const NamedBuckets buckets_;
   std::string key_;  // encoded; the key that state_ describes
   CountedKey state_;
   size_t records_ = 0;
@@ -195,9 +205,8 @@ class BucketCounter {
   std::map<std::string, Usage> items_;  // of tables, by their parent bucket
 };
 
-Result<std::set<std::string, std::less<>>> ReadBucketNames(
-    const nlohmann::ordered_json& arguments) {
-  std::set<std::string, std::less<>> buckets;
+Result<NamedBuckets> ReadBucketNames(const nlohmann::ordered_json& arguments) {
+  NamedBuckets buckets;
   for (const auto& name : arguments.value("buckets_base64", nlohmann::ordered_json::array())) {
     auto bucket =
         name.is_string() ? DecodeBase64(name.get<std::string>(), Base64::kStandard) : std::nullopt;
@@ -282,12 +291,16 @@ AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_
   return page;
 }
 
-std::vector<storage::TokenSpan> SpansOfStoredKeys(const storage::Census& census,
-                                                  const wire::AdminRequest& request) {
+std::vector<storage::TokenSpan> SpansOfNamedBuckets(const storage::Census& census,
+                                                    const wire::AdminRequest& request) {
   const AdminAnswer arguments = AdminArgumentsOf(request);
   if (!arguments) return {{0, UINT64_MAX}};
   const auto buckets = ReadBucketNames(*arguments);
   if (!buckets || buckets->empty()) return {{0, UINT64_MAX}};
+  if (request.call == "buckets.page") {
+    const auto is_counted = [&](std::string_view bucket) { return IsCountedIn(*buckets, bucket); };
+    return census.AllSpansWhere(is_counted, /*skips_tombstones=*/true);
+  }
   // The row of a database's log lies in a bucket of transactions.
   const bool may_have_log = std::ranges::any_of(*buckets, storage::BucketDirectory::IsColocated);
   const auto matches = [&](std::string_view bucket) {
@@ -302,8 +315,10 @@ AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
   if (!ranges) return std::unexpected(ranges.error());
   const auto cursor = ReadBucketsCursor(arguments);
   if (!cursor) return std::unexpected(cursor.error());
+  auto buckets = ReadBucketNames(arguments);
+  if (!buckets) return std::unexpected(buckets.error());
 
-  BucketCounter counter(now, *cursor);
+  BucketCounter counter(now, *std::move(buckets), *cursor);
   const auto add = [&](std::string_view place, std::string_view row) {
     return counter.Add(place, row);
   };

@@ -14,8 +14,9 @@
 namespace eddy::server {
 
 // Arguments: `slots`, up to 1,024 ascending ranges [first, last] of hash slots (default: all), so
-// that a caller can count each partition on exactly one replica; and `cursor`, from the previous
-// page for the same ranges.
+// that a caller can count each partition on exactly one replica; `buckets_base64`, the buckets
+// to count, with their tables (default: all); and `cursor`, from the previous page for the same
+// arguments.
 //
 // The answer covers one page: `records` scanned; `buckets`, each with `bucket_base64`, `keys`,
 // `bytes` (values and element names), `stored_bytes` (as bytes_max counts them) and
@@ -31,8 +32,9 @@ AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
 // `context_base64` if a delete with that context removes the values. `cursor` is there unless the
 // scan is complete.
 AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_json& arguments);
-// The tokens at which that call can find a record. Loop thread only.
-std::vector<storage::TokenSpan> SpansOfStoredKeys(const storage::Census& census,
-                                                  const wire::AdminRequest& request);
+
+// The tokens at which either call can find a record of its `buckets_base64`. Loop thread only.
+std::vector<storage::TokenSpan> SpansOfNamedBuckets(const storage::Census& census,
+                                                    const wire::AdminRequest& request);
 
 }  // namespace eddy::server

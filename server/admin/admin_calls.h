@@ -66,6 +66,9 @@ AdminAnswer PromoteRegion(const AdminSubject& subject, const nlohmann::ordered_j
 // cancelled. Only a repair can: `kind`.
 AdminAnswer ShowTasks(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer CancelTask(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+// Makes the listing of the closed bucket `bucket_base64` the task "drop". `pause_ms`: how long to
+// wait before asking again; 0: the next page may be listed (server/store/drop_passes.h).
+AdminAnswer PaceDrop(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
 // The layouts as this node knows them, every member's progress, and the orders that wait here.
 AdminAnswer ShowCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);

@@ -96,13 +96,22 @@ void AdminRouter::ListKeys(wire::KeyListRequest request, Front::Listed listed) {
     spans =
         parts_.shard.store().turns().census().AllSpansWhere(matches, /*skips_tombstones=*/false);
   }
+  const auto bytes_scanned = std::make_shared<uint64_t>(0);
+  auto done = [this, bytes_scanned, bucket = request.bucket,
+               listed = std::move(listed)](wire::KeyListReply page) mutable {
+    drops_.NotePage(bucket, page, *bytes_scanned);
+    listed(std::move(page));
+  };
   RunOnInspector<wire::KeyListRequest, wire::KeyListReply>(
       &parts_.inspector, std::move(request),
-      [spans = std::move(spans)](storage::Engine* engine, const wire::KeyListRequest& asked) {
+      [spans = std::move(spans), bytes_scanned](storage::Engine* engine,
+                                                const wire::KeyListRequest& asked) {
         NarrowedEngine narrowed(engine, spans);
-        return server::ListKeys(&narrowed, asked);
+        wire::KeyListReply page = server::ListKeys(&narrowed, asked);
+        *bytes_scanned = narrowed.bytes_scanned();
+        return page;
       },
-      std::move(listed));
+      std::move(done));
 }
 
 void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) {
@@ -115,7 +124,8 @@ void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) 
                              .node = parts_.shard.node(),
                              .now = context_.clock.Read(),
                              .hints = parts_.shard.store().turns().hints(),
-                             .faults = parts_.faults};
+                             .faults = parts_.faults,
+                             .drops = &drops_};
   // This also refuses unknown calls.
   const auto run = [&] { return RunAdmin(subject, request); };
   held_replies_.Run(subject.now.monotonic, request, run, std::move(answered));
@@ -197,8 +207,8 @@ void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered
   subject.writers = parts_.monitor.writer_names().names();
   subject.writers[subject.actor] = context_.config.name;
   std::vector<storage::TokenSpan> spans = {{0, UINT64_MAX}};
-  if (request.call == "buckets.stored") {
-    spans = SpansOfStoredKeys(parts_.shard.store().turns().census(), request);
+  if (request.call == "buckets.stored" || request.call == "buckets.page") {
+    spans = SpansOfNamedBuckets(parts_.shard.store().turns().census(), request);
   }
   RunOnInspector<wire::AdminRequest, wire::AdminReply>(
       &parts_.inspector, std::move(request),

@@ -26,6 +26,7 @@
 #include "server/shard.h"
 #include "server/store/backup_keeper.h"
 #include "server/store/data_directory.h"
+#include "server/store/drop_passes.h"
 #include "server/store/inspector.h"
 
 namespace eddy::server {
@@ -123,6 +124,8 @@ class AdminRouter final : private ChangeHost {
   Inspector backup_thread_;
   bool checking_backup_ = false;
   MonotonicTime ask_of_backups_at_;
+
+  DropPasses drops_;
 };
 
 }  // namespace eddy::server

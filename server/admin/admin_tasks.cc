@@ -1,4 +1,4 @@
-// tasks.show, tasks.cancel: what this node does that takes long, whoever began it.
+// tasks.show, tasks.cancel, buckets.pace: what this node does that takes long, whoever began it.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -9,8 +9,10 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include "base/text/base64.h"
 #include "ring/partition.h"
 #include "server/admin/admin_calls.h"
+#include "server/store/drop_passes.h"
 
 namespace eddy::server {
 
@@ -23,7 +25,7 @@ struct TaskKind {
   std::string_view name;
   std::string_view why_not;  // empty: it can be
 };
-constexpr std::array<TaskKind, 7> kTaskKinds = {{
+constexpr std::array<TaskKind, 8> kTaskKinds = {{
     {"repair", ""},
     {"transfer", "it belongs to a layout change, which 'eddyctl cluster cancel' takes back"},
     {"handover", "a handover cannot be cancelled: the new replicas need this node's data"},
@@ -36,6 +38,7 @@ constexpr std::array<TaskKind, 7> kTaskKinds = {{
      "it is periodic: scrub_hours and reap_minutes set its interval, and bytes_per_second its "
      "speed"},
     {"mend", "this node serves no reads for the corrupt records until they are repaired"},
+    {"drop", "interrupt the 'eddyctl bucket drop' that runs it"},
 }};
 
 Json TaskJson(std::string_view kind, Json progress) {
@@ -81,6 +84,13 @@ AdminAnswer ShowTasks(const AdminSubject& subject, const Json& /*none*/) {
   if (const size_t partitions = node.health_figures().damaged_partitions; partitions > 0) {
     tasks.push_back(TaskJson("mend", {{"left", partitions}, {"unit", "partitions"}}));
   }
+  const DropPasses* const drops = subject.drops;
+  if (const auto token = drops == nullptr ? std::nullopt : drops->Position(subject.now.monotonic)) {
+    const unsigned bits = node.layout().partition_bits();
+    tasks.push_back(TaskJson("drop", {{"done", ring::PartitionOf(ring::Token{*token}, bits).value},
+                                      {"total", ring::PartitionCount(bits)},
+                                      {"unit", "partitions"}}));
+  }
   for (const auto& [owner, usage] : subject.hints.usage()) {
     const ring::Member* member = layouts == nullptr ? nullptr : layouts->newest().Find(owner);
     tasks.push_back(TaskJson("hints", {{"for", member == nullptr ? owner.ToHex() : member->name},
@@ -107,6 +117,19 @@ AdminAnswer CancelTask(const AdminSubject& subject, const Json& arguments) {
   for (const TaskKind& kind : kTaskKinds) names.push_back(kind.name);
   return Fail(Code::kInvalidArgument,
               fmt::format("kind must be one of {}", fmt::join(names, ", ")));
+}
+
+AdminAnswer PaceDrop(const AdminSubject& subject, const Json& arguments) {
+  const auto bucket = DecodeBase64(arguments.value("bucket_base64", ""), Base64::kStandard);
+  if (!bucket) return Fail(Code::kInvalidArgument, "bucket_base64 must be a name in Base64");
+  const node::Node& node = subject.node;
+  // A drop closes its bucket first. So there are no more passes than closed buckets.
+  if (subject.drops == nullptr || !node.buckets().Find(*bucket).closed) {
+    return Json{{"pause_ms", 0}};
+  }
+  const DropPasses::Rate rate{.bytes_per_second = node.Describe().background_bytes_per_second,
+                              .percent = node.background_percent()};
+  return Json{{"pause_ms", subject.drops->Pause(subject.now.monotonic, *bucket, rate).count()}};
 }
 
 }  // namespace eddy::server

@@ -16,8 +16,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const std::vector<std::string> kKinds = {"repair", "transfer", "handover", "trees",  "scrub",
-                                         "mend",   "hints",    "backfill", "restore"};
+const std::vector<std::string> kKinds = {"repair", "transfer", "handover", "trees",   "scrub",
+                                         "mend",   "hints",    "backfill", "restore", "drop"};
 
 std::optional<uint64_t> NumberOf(const Json& task, const char* name) {
   const auto found = task.find(name);

@@ -27,6 +27,7 @@ class NarrowedEngine final : public storage::Engine {
     if (space != storage::Space::kData) return engine_->Scan(space, from, to, visit);
     bool continues = true;
     const Visitor visit_span = [&](std::string_view key, std::string_view row) {
+      bytes_scanned_ += key.size() + row.size();
       return continues = visit(key, row);
     };
     for (const storage::TokenSpan& span : spans_) {
@@ -52,9 +53,13 @@ class NarrowedEngine final : public storage::Engine {
   storage::EngineEstimate Estimate() override { return engine_->Estimate(); }
   uint64_t Revision() override { return engine_->Revision(); }
 
+  // Of the records that its scans have visited.
+  uint64_t bytes_scanned() const { return bytes_scanned_; }
+
  private:
   storage::Engine* const engine_;
   const std::vector<storage::TokenSpan> spans_;
+  uint64_t bytes_scanned_ = 0;
 };
 
 }  // namespace eddy::server

@@ -21,7 +21,7 @@ eddy_test(server_test IN server_test
           memory/memory_governor_test.cc store/reader_pool_test.cc
           api/http/http_reader_test.cc
           peers/route_policy_test.cc
-          api/dynamodb/streams/table_streams_test.cc store/undo_keeper_test.cc
+          api/dynamodb/streams/table_streams_test.cc store/undo_keeper_test.cc store/drop_passes_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)
 add_subdirectory(api/dynamodb/partiql)

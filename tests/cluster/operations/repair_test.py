@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import shutil
+import subprocess
 import time
 import unittest
 
@@ -257,9 +258,36 @@ class RepairTest(unittest.TestCase):
             done("bucket", "create", "small", "n=1")
             for key in "abc":
                 done("put", key, "value", "--bucket", "small")
+            self.assertIn(b"3 keys (15 B)", n1.ctl("bucket", "drop", "small").stderr)
+            self.assertIn(b"holds 3 keys", done("bucket", "set", "small", "bytes_max=10B", "--plan"))
             done("bucket", "drop", "small", "--yes")
             self.assertLess(bytes_read() - before, values * value_bytes / 2)
             self.assertEqual(self.counters([n1], "trees_built"), built)
+
+    def test_a_large_drop_is_a_task_that_obeys_the_background_rate(self):
+        with harness.Cluster(1) as cluster:
+            (node,) = cluster.nodes
+            keys = 1001  # two pages; at the lowest rate, the second one has to wait for a minute
+            with node.resp() as client:
+                for i in range(keys):
+                    client.send("EDDY.PUT", "large", "k%d" % i, "v")
+                for _ in range(keys):
+                    client.receive()
+
+            def set_rate(rate):
+                self.assertEqual(node.ctl("settings", "set", "background.bytes_per_second=" + rate).returncode, harness.OK)
+
+            def progress():
+                return [task["done"] for task in node.admin("tasks.show")["tasks"] if task["kind"] == "drop"]
+
+            set_rate("64KiB")
+            drop = cluster.launch([harness.EDDYCTL, "--node", node.address, "bucket", "drop", "large", "--yes"],
+                                  os.path.join(cluster.folder, "drop.log"), stdout=subprocess.PIPE)
+            harness.wait_until(lambda: any(progress()), "the first page")
+            self.assertRegex(node.ctl("tasks").stdout, rb"n1/drop +\d+ of 256 partitions")
+            set_rate("")
+            self.assertEqual(drop.communicate(timeout=REPAIR_SECONDS)[0], b"large is gone; 1,001 keys were deleted\n")
+            self.assertEqual(progress(), [])
 
     def test_status_and_mistakes(self):
         with harness.Cluster(3) as cluster:

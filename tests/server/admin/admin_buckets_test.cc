@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
+#include "base/ordered_bucket.h"
 #include "base/text/base64.h"
 #include "model/record/record.h"
 #include "node/routing/bucket.h"
@@ -81,6 +82,17 @@ TEST_F(AdminBucketsTest, CountsOnlyTheGivenSlots) {
   Store({0, "high", "a"}, Value("x"));    // slot 15495
   EXPECT_EQ(CountAll(R"({"slots": [[3300, 3300], [7366, 16383]]})"),
             (KeysAndBytes{{"high", {1, 1}}, {"low", {1, 1}}}));
+}
+
+TEST_F(AdminBucketsTest, CountsOnlyTheNamedBucketsAndTheirTables) {
+  for (const char* bucket : {"a", "b"}) {
+    Store({0, bucket, "key"}, Value("x"));
+    Store({0, OrderedBucket{.id = 1, .parent = bucket}.Name(), "\1k"}, Value("item"));
+  }
+  const char* const only_b = R"({"buckets_base64": ["Yg=="]})";
+  EXPECT_EQ(CountAll(only_b), (KeysAndBytes{{"b", {1, 1}}}));
+  EXPECT_EQ(CountBucketsPage(&engine_, kNow, Arguments::parse(only_b)).value().at("tables"),
+            Arguments::parse(R"([{"parent": "b", "items": 1, "bytes": 4}])"));
 }
 
 TEST_F(AdminBucketsTest, CountsACollectionOnceAcrossPages) {

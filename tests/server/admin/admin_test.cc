@@ -130,7 +130,7 @@ TEST_F(AdminTest, ShowsWhatTakesLongAndCancelsWhatCanBe) {
   EXPECT_EQ(tasks.at("trees")["done"], 0);
   EXPECT_EQ(tasks.at("trees")["total"], 256);
   EXPECT_FALSE(tasks.contains("scrub"));
-  for (const char* kind : {"hints", "trees", "scrub", "mend", "transfer", "handover"}) {
+  for (const char* kind : {"hints", "trees", "scrub", "mend", "transfer", "handover", "drop"}) {
     const Error error = Refusal("tasks.cancel", fmt::format(R"({{"kind": "{}"}})", kind));
     EXPECT_EQ(error.code, Code::kConflict) << kind;
     EXPECT_THAT(error.text, HasSubstr("cannot be cancelled: ")) << kind;

@@ -66,6 +66,7 @@ LivePass KeysOfCluster::ReadLive(client::Client* client, const LiveChoice& choic
   LivePass pass;
   while (!walk.done() && !refusal_ && !Interrupted() && !(choice.enough && choice.enough())) {
     if (const auto page = walk.NextMemberPage()) {
+      if (choice.before_page) choice.before_page(page->member);
       FetchPage(*page, &walk);
       continue;
     }

@@ -49,6 +49,8 @@ class KeysOfFile final : public KeySource {
 struct LiveChoice {
   std::string_view prefix = {};            // of the keys that are read
   std::function<bool()> enough = nullptr;  // asked before each round of reads; null: never
+  // Called with the index of a member before each of its pages is fetched. It may block.
+  std::function<void(size_t member)> before_page = nullptr;
 };
 
 struct LivePass {

@@ -79,7 +79,7 @@ std::optional<Sample> MeasureBucket(const GlobalOptions& global, const wire::Nod
   };
   if (std::ranges::none_of(defined, is_in_bucket))
     return SampleKeys(global, status, bucket, settings);
-  auto usage = EstimateUsage(global, status, BucketSettings(BucketsAfter(settings)));
+  auto usage = EstimateUsageOf(global, status, BucketSettings(BucketsAfter(settings)), {bucket});
   if (!usage) return std::nullopt;
   return Sample{.keys = (*usage)[bucket].keys, .bytes = (*usage)[bucket].bytes};
 }

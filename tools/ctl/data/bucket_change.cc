@@ -28,7 +28,6 @@
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/log_removal.h"
-#include "tools/ctl/data/occupied_buckets.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -73,6 +72,17 @@ bool EndsSomeHistory(const BucketChange& change) {
   return std::ranges::any_of(change.after, ends);
 }
 
+// Empty: it could be any, because others inherit from the defaults and from the bucket redis.
+std::set<std::string> BucketsAffectedBy(const Json& changes) {
+  const std::string prefix = SettingOf("");
+  std::set<std::string> buckets;
+  for (const auto& [name, value] : changes.items()) {
+    if (!name.starts_with(prefix) || name == SettingOf("redis")) return {};
+    buckets.insert(name.substr(prefix.size()));
+  }
+  return buckets;
+}
+
 Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
                                              const Json& changes,
                                              const std::vector<std::string>& unused) {
@@ -89,18 +99,9 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
                          : InferRegionChanges(change, ShownRegionsWithData(*status));
   }
   std::vector<std::string> losses;
-  const auto changes_only_empty_buckets = [&] {
-    const std::string prefix = SettingOf("");
-    for (const auto& [name, value] : changes.items()) {
-      if (!name.starts_with(prefix) ||
-          !IsEmptyBucket(global, *status, name.substr(prefix.size()))) {
-        return false;
-      }
-    }
-    return true;
-  };
-  if (MayLoseData(change) && !changes_only_empty_buckets()) {
-    const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
+  if (MayLoseData(change)) {
+    const auto usage =
+        EstimateUsageOf(global, *status, BucketSettings(change.before), BucketsAffectedBy(changes));
     losses = usage ? LossesOf(change, *usage) : std::vector{SayUncounted(usage.error())};
   }
   if (EndsSomeHistory(change)) {

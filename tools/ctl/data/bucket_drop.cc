@@ -1,6 +1,8 @@
 #include "tools/ctl/data/bucket_drop.h"
 
+#include <chrono>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -8,9 +10,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ordered_bucket.h"
+#include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "tools/backup/export/key_source.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_losses.h"
@@ -33,8 +37,7 @@ std::string SayDrop(const GlobalOptions& global, const Json& settings, const std
   const auto status = AskStatus(global);
   if (!status) return SayUncounted(status.error());
   const BucketSettings buckets(BucketsAfter(settings));
-  auto usage = IsEmptyBucket(global, *status, bucket) ? UsageByBucket()
-                                                      : EstimateUsage(global, *status, buckets);
+  auto usage = EstimateUsageOf(global, *status, buckets, {bucket});
   const std::string held = usage ? SayKeys((*usage)[bucket].keys, (*usage)[bucket].bytes)
                                  : fmt::format("not counted ({})", usage.error().text);
   return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
@@ -65,6 +68,19 @@ Status CheckHasNoTables(const GlobalOptions& global, const Json& settings,
       fmt::format(
           "nothing was deleted: bucket {} has tables. Delete {} first, with DynamoDB's DeleteTable",
           Quoted(bucket), Listed(names)));
+}
+
+// Waits until the member's background rate allows another page of keys. A member of 0.5 has no such
+// call, and one that has failed is reported by the listing.
+void WaitForDropPage(const GlobalOptions& global, const wire::MemberStatus& member,
+                     const std::string& bucket) {
+  const Json arguments = {{"bucket_base64", EncodeBase64(bucket, Base64::kStandard)}};
+  while (member.reachable && !Interrupted()) {
+    const auto answer = AskJson(global, AddressOf(member), "buckets.pace", arguments);
+    const Json pause_ms = answer ? answer->value("pause_ms", Json()) : Json();
+    if (!pause_ms.is_number_unsigned() || pause_ms == 0) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(pause_ms.get<int64_t>()));
+  }
 }
 
 }  // namespace
@@ -103,20 +119,24 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
   for (LivePass pass{.live = 1}; pass.live > 0;) {
     const auto status = AskStatus(global);
     if (!status) return unfinished(status.error());
-    KeysOfCluster listed(global, CurrentMembers(*status), bucket);
-    pass = listed.ReadLive(client->get(), {}, [&](const ListedKey& key, wire::ClientReply found) {
-      (*client)->Submit({.bucket = key.bucket,
-                         .key = key.key,
-                         .deadline = global.timeout,
-                         .action = wire::DeleteAction{.context = std::move(found.context)}},
-                        [&](wire::ClientReply done) {
-                          if (done.error) {
-                            failed = std::move(done.error);
-                          } else {
-                            progress.Update(0, std::nullopt, ++keys);
-                          }
-                        });
-    });
+    const std::vector<wire::MemberStatus> members = CurrentMembers(*status);
+    KeysOfCluster listed(global, members, bucket);
+    const LiveChoice paced{
+        .before_page = [&](size_t member) { WaitForDropPage(global, members[member], bucket); }};
+    pass =
+        listed.ReadLive(client->get(), paced, [&](const ListedKey& key, wire::ClientReply found) {
+          (*client)->Submit({.bucket = key.bucket,
+                             .key = key.key,
+                             .deadline = global.timeout,
+                             .action = wire::DeleteAction{.context = std::move(found.context)}},
+                            [&](wire::ClientReply done) {
+                              if (done.error) {
+                                failed = std::move(done.error);
+                              } else {
+                                progress.Update(0, std::nullopt, ++keys);
+                              }
+                            });
+        });
     if (failed) pass.error = failed;
     if (Interrupted()) {
       output.Note(

@@ -23,13 +23,20 @@ namespace {
 constexpr uint64_t kOverheadPerKeyBytes = 60;
 
 std::optional<UsageByBucket> CountAtMember(const GlobalOptions& global,
-                                           const wire::MemberStatus& member, Progress* progress,
+                                           const wire::MemberStatus& member,
+                                           const std::set<std::string>& named, Progress* progress,
                                            uint64_t* records) {
   UsageByBucket usage;
   auto arguments = nlohmann::ordered_json::object();
+  for (const std::string& bucket : named) {
+    arguments["buckets_base64"].push_back(EncodeBase64(bucket, Base64::kStandard));
+  }
   try {
     for (;;) {
       const auto page = AskJson(global, AddressOf(member), "buckets.page", arguments);
+      // A member of 0.5 can count only all buckets.
+      const bool is_refused = !page && page.error().code == Code::kInvalidArgument;
+      if (is_refused && arguments.erase("buckets_base64") > 0) continue;
       if (!page) return std::nullopt;
       for (const auto& bucket : page->at("buckets")) {
         const auto name =
@@ -135,6 +142,12 @@ Result<UsageByBucket> CountUsage(const GlobalOptions& global) {
 
 Result<UsageByBucket> EstimateUsage(const GlobalOptions& global, const wire::NodeStatus& status,
                                     const BucketSettings& buckets) {
+  return EstimateUsageOf(global, status, buckets, {});
+}
+
+Result<UsageByBucket> EstimateUsageOf(const GlobalOptions& global, const wire::NodeStatus& status,
+                                      const BucketSettings& buckets,
+                                      const std::set<std::string>& named) {
   const Output& output = global.output;
   Progress progress("records counted",
                     output.err_is_terminal() && !output.quiet() && !output.json());
@@ -146,7 +159,7 @@ Result<UsageByBucket> EstimateUsage(const GlobalOptions& global, const wire::Nod
     for (const wire::MemberStatus& member : CurrentMembers(status)) {
       if (!member.reachable || member.weight == 0) continue;
       if (ring::ShownRegionName(member.region) != region) continue;
-      auto held = CountAtMember(global, member, &progress, &records);
+      auto held = CountAtMember(global, member, named, &progress, &records);
       if (held) counted.push_back(*std::move(held));
     }
     any_counted = any_counted || !counted.empty();

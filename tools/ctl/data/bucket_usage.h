@@ -1,9 +1,10 @@
-// Counts the keys and bytes of every bucket. Each function reads all records, and blocks until it
-// has. One thread.
+// Counts the keys and bytes of buckets. Each function blocks until it has read their records. One
+// thread.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/status.h"
@@ -25,6 +26,12 @@ std::map<std::string, size_t> DataMembersByRegion(const wire::NodeStatus& status
 [[nodiscard]] Result<UsageByBucket> EstimateUsage(const GlobalOptions& global,
                                                   const wire::NodeStatus& status,
                                                   const BucketSettings& buckets);
+// Likewise for the `named` buckets and their tables; none: for all. The members read only where
+// those have rows, except members of 0.5, which read everything.
+[[nodiscard]] Result<UsageByBucket> EstimateUsageOf(const GlobalOptions& global,
+                                                    const wire::NodeStatus& status,
+                                                    const BucketSettings& buckets,
+                                                    const std::set<std::string>& named);
 
 // Whether the bucket has no live key. The items of its tables do not count.
 [[nodiscard]] Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket);

@@ -13,14 +13,11 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/ordered_bucket.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
-#include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
-#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -172,15 +169,6 @@ Result<std::set<std::string>> OccupiedBuckets(const GlobalOptions& global,
     }
   }
   return occupied;
-}
-
-bool IsEmptyBucket(const GlobalOptions& global, const wire::NodeStatus& status,
-                   const std::string& bucket) {
-  if (bucket == "redis" || bucket == kBuiltInParent) return false;
-  const auto tables = AskTables(global, status);
-  const auto inherits = [&](const auto& each) { return each.second.parent == bucket; };
-  return tables && std::ranges::none_of(*tables, inherits) &&
-         IsUnused(global, bucket).value_or(false);
 }
 
 bool MayStoreValues(const GlobalOptions& global, const std::string& bucket) {

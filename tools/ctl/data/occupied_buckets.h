@@ -11,7 +11,6 @@
 
 #include "base/status.h"
 #include "tools/ctl/command.h"
-#include "wire/hello.h"
 
 namespace eddy::tools {
 
@@ -23,11 +22,6 @@ namespace eddy::tools {
 
 // Whether no member lists any key of the bucket, not even a deleted one.
 [[nodiscard]] Result<bool> WasNeverWritten(const GlobalOptions& global, const std::string& bucket);
-
-// Whether all members confirm that the bucket has no keys, and no database or table inherits from
-// it. Asking reads no other bucket's data, whereas counting the keys does.
-bool IsEmptyBucket(const GlobalOptions& global, const wire::NodeStatus& status,
-                   const std::string& bucket);
 
 // False only if every member confirms that it stores no value of the bucket. Unlike a listing of
 // keys, this does not read the partitions in which the bucket has only tombstones.
