@@ -26,6 +26,7 @@ void DiskMonitor::NoteFreeSpace(uint64_t percent, bool exhausted) {
   const bool was_short = out_of_space();
   below_reserve_ = reserve > 0 && percent < reserve + (below_reserve_ ? kResumePercent : 0);
   exhausted_ = exhausted;
+  if (was_short || out_of_space()) full_at_ = context_.monotonic();
   if (out_of_space() == was_short) return;
   if (was_short) {
     context_.log.Log(LogLevel::kInfo,

@@ -54,6 +54,10 @@ class DiskMonitor {
   bool has_corrupt_records() const { return corrupt_ranges_ > 0; }
   bool exhausted() const { return exhausted_; }
   bool out_of_space() const { return below_reserve_ || exhausted_; }
+  // Whether it has been out of space since then; nullopt: since the process started.
+  bool WasFullSince(std::optional<MonotonicTime> time) const {
+    return full_at_ && (!time || *time <= *full_at_);
+  }
   // The error for writes other than deletes; nullopt: they are accepted.
   std::optional<Error> refusal() const;
   // Whether that error spares caches, which may use the reserve because they evict as much.
@@ -71,7 +75,8 @@ class DiskMonitor {
   uint64_t free_percent_ = 100;
   bool below_reserve_ = false;
   bool exhausted_ = false;
-  std::string refusal_reason_;  // empty: writes are accepted
+  std::optional<MonotonicTime> full_at_;  // the last moment at which it was out of space
+  std::string refusal_reason_;            // empty: writes are accepted
   bool spares_caches_ = false;
   size_t corrupt_ranges_ = 0;
   Unrepairable unrepairable_;  // of those ranges

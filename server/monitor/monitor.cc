@@ -376,6 +376,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("store_refused_no_room", store.refused_no_room);
   add("now_disk_free_percent", disk_.free_percent());
   add("now_out_of_room", disk_.out_of_space() ? 1 : 0);
+  add("now_unverified_after_full_disk", disk_.WasFullSince(shard.node().equal_since()) ? 1 : 0);
   add("now_founded_apart", parts_.peers.transport().FoundedApart(context_.monotonic()).size());
   const node::NodeReport report = parts_.shard.node().Describe();
   add("now_promoted", report.is_promoted ? 1 : 0);

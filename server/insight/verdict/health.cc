@@ -55,6 +55,14 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
           "{} has {} % of its disk free and accepts only deletes. Free disk space, or add nodes.",
           view.member.name, CounterOf(view, "now_disk_free_percent").value_or(0)));
     }
+    if (CounterOf(view, "now_unverified_after_full_disk") > 0U) {
+      health->advice.push_back(fmt::format(
+          "{} may lack writes that it refused while its disk was full, even if no node has hints "
+          "for it. Anti-entropy repairs them {}.",
+          view.member.name,
+          IsOutOfSpace(view) ? "once it has space"
+                             : "soon, or now with 'eddyctl repair --all --wait'"));
+    }
     if (const auto wrong = DescribeWrongClock(view)) {
       health->advice.push_back(fmt::format(
           "The clock of {}, so it uses their time. Set its clock and check NTP.", *wrong));

@@ -273,6 +273,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_out_of_room",
      "1 while the node accepts only deletes because its disk is full or below "
      "disk_reserve_percent."},
+    {"now_unverified_after_full_disk",
+     "1 from when the disk is full until anti-entropy has verified that the node lacks no writes."},
     {"now_tunnels", "Members that this node reaches through a relay because of a broken link."},
     {"now_node_slow",
      "1 while this node's network or disk is much slower than those of its peers."},

@@ -289,6 +289,24 @@ class RepairTest(unittest.TestCase):
             self.assertEqual(drop.communicate(timeout=REPAIR_SECONDS)[0], b"large is gone; 1,001 keys were deleted\n")
             self.assertEqual(progress(), [])
 
+    def test_status_names_a_node_that_was_full_until_it_is_verified(self):
+        with harness.Cluster(3, ("--enable-fault-injection",)) as cluster:
+            n1, _, n3 = cluster.nodes
+
+            def is_named():
+                return b"n3 may lack writes" in b" ".join(n1.ctl("status").stdout.split())
+
+            def is_verified():
+                self.repair(n1)
+                return not is_named()
+
+            self.assertFalse(is_named())
+            n3.admin("fault.set", rules=[], disk_full=True)
+            harness.wait_until(is_named, "the full disk")
+            n3.admin("fault.set", rules=[], disk_full=False)
+            harness.wait_until(lambda: not n3.counter("now_out_of_room"), "disk space")
+            harness.wait_until(is_verified, "n3 to be verified", REPAIR_SECONDS)
+
     def test_status_and_mistakes(self):
         with harness.Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes

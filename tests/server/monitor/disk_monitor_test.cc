@@ -66,6 +66,17 @@ TEST_F(DiskMonitorTest, RefusesWritesBelowTheReserveAndResumesAboveIt) {
               testing::ElementsAre(testing::StartsWith("error: "), testing::StartsWith("info: ")));
 }
 
+TEST_F(DiskMonitorTest, RemembersWhenItWasLastFull) {
+  EXPECT_TRUE(AcceptsWritesAt(50));
+  EXPECT_FALSE(disk_.WasFullSince(std::nullopt));
+  const MonotonicTime before = process_.context.monotonic();
+  EXPECT_FALSE(AcceptsWritesAt(1));
+  EXPECT_TRUE(AcceptsWritesAt(50));
+  EXPECT_TRUE(disk_.WasFullSince(std::nullopt));
+  EXPECT_TRUE(disk_.WasFullSince(before));
+  EXPECT_FALSE(disk_.WasFullSince(process_.context.monotonic() + std::chrono::seconds(1)));
+}
+
 TEST_F(DiskMonitorTest, SparesCachesUntilTheEngineNeedsTheRemainingSpace) {
   EXPECT_FALSE(AcceptsWritesAt(3));
   EXPECT_TRUE(disk_.spares_caches());
