@@ -258,14 +258,16 @@ class RepairTest(unittest.TestCase):
             done("bucket", "create", "small", "n=1")
             for key in "abc":
                 done("put", key, "value", "--bucket", "small")
-            self.assertIn(b"3 keys (15 B)", n1.ctl("bucket", "drop", "small").stderr)
-            self.assertIn(b"holds 3 keys", done("bucket", "set", "small", "bytes_max=10B", "--plan"))
+            # These are estimates, because the former replicas may still have copies.
+            self.assertRegex(n1.ctl("bucket", "drop", "small").stderr, rb"on all nodes: [1-9] key")
+            self.assertRegex(done("bucket", "set", "small", "bytes_max=10B", "--plan"), rb"holds [1-9] key")
             done("bucket", "drop", "small", "--yes")
             self.assertLess(bytes_read() - before, values * value_bytes / 2)
             self.assertEqual(self.counters([n1], "trees_built"), built)
 
     def test_a_large_drop_is_a_task_that_obeys_the_background_rate(self):
         with harness.Cluster(1) as cluster:
+            cluster.wait_for_format(20)
             (node,) = cluster.nodes
             keys = 1001  # two pages; at the lowest rate, the second one has to wait for a minute
             with node.resp() as client:
