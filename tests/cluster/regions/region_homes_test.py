@@ -74,7 +74,7 @@ class VoteTest(RegionsCase):
         self.assertIn("redis:1", self.us.ctl("status").stdout.decode())
         self.assertIn("region promote us", self.us.ctl("doctor", "--json").stdout.decode())
         self.assert_refused(self.us, "no region 'asia'", "region", "promote", "asia", "--yes")
-        self.assert_refused(self.us, "only 0 of the 3 nodes", "region", "promote", "eu", "--yes")
+        self.assert_refused(self.us, "only 0 of the 3 members", "region", "promote", "eu", "--yes")
         promoted = self.us.ctl("region", "promote", "us", "--yes", "--json")
         self.assertEqual(json.loads(promoted.stdout), {"promoted": [node.name for node in self.cluster.nodes_in("us")]})
         self.assertEqual(us.ask("INCR", "id"), 5)
