@@ -9,10 +9,12 @@
 
 #include <fmt/core.h>
 
+#include "model/types/structures/blind_additions.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
 #include "tests/simulator/cluster_world.h"
+#include "tests/simulator/replica_changes.h"
 
 namespace eddy::sim {
 
@@ -64,7 +66,8 @@ void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
   std::vector<NodeId> owners;
   for (const auto& node : nodes_) owners.push_back(node->id());
   const auto is_it = [&](const lattice::Sibling& sibling) {
-    return types::IsElement(sibling) && sibling.field.substr(1) == member;
+    return (types::IsElement(sibling) || types::IsBlind(sibling)) &&
+           sibling.field.substr(1) == member;
   };
   const auto holders = std::ranges::count_if(nodes_, [&](const auto& node) {
     return std::ranges::any_of(edits_.PlacesOf(member), [&](const std::string& key) {
