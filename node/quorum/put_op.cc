@@ -390,6 +390,8 @@ void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
   if (!peer) return;
   const PeerIndex owner = placement().replicas[place];
   if (*peer != kSelf) {
+    // A place counts once. A second fallback node would pass, with its zone, for the first one.
+    if ((fallbacks_.acked() & PlaceBit(place)) != 0) count = false;
     context.counters.Add(Count::kHintsSent);
     if (count) fallbacks_.Await(place, *peer);
     Ask(context, std::span(&*peer, 1), record_, count ? coordination_.op : 0,

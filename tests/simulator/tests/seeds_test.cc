@@ -138,6 +138,10 @@ TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
   EXPECT_EQ(RunSeed(760'408'018).violation, "");
 }
 
+TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
+  EXPECT_EQ(RunSeed(760'619'004).violation, "");
+}
+
 TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
   for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U, 13383U}) {
     RunOptions options;
