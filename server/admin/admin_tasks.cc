@@ -1,4 +1,4 @@
-// tasks.show, tasks.cancel, buckets.pace: what this node does that takes long, whoever began it.
+// tasks.show, tasks.cancel, buckets.pace: this node's long-running tasks.
 #include <algorithm>
 #include <array>
 #include <string>

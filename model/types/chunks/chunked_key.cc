@@ -424,7 +424,7 @@ std::optional<Result<Record>> ChunkedKey::Whole() {
   std::set<const Record*> records = {&root().record()};
   for (const Seen& one : seen) records.insert(&one.row->second.record());
   View(std::move(seen));
-  // Whoever joins it may hold totals that were removed here.
+  // A replica that merges this record may hold totals that were removed here.
   const std::vector<const Record*> all(records.begin(), records.end());
   return *Record::FromParts(view_.context(), view_.siblings(), AllMarksOf(all));
 }

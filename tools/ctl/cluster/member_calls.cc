@@ -117,9 +117,8 @@ void NoteUnreachableMachines(const Output& output, const Moving& moving,
     if (++(*looks)[name] != kLooksMissed) continue;
     output.Note(fmt::format(
         "Waiting for {0}, which is unreachable. Start it. If it is permanently lost, check "
-        "'eddyctl "
-        "doctor' first; its replacement ends this wait, and so does its removal with 'eddyctl "
-        "cluster leave {0} --force --yes'.",
+        "'eddyctl doctor' first; its replacement ends this wait, and so does its removal with "
+        "'eddyctl cluster leave {0} --force --yes'.",
         name));
   }
 }
