@@ -117,6 +117,7 @@ void GetOp::Answered(OpContext& context, size_t place, bool taken) {
 bool GetOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   const size_t place = PlaceOf(from);
   if (place == candidates_.size() || !repair_.AwaitsAck(place)) return false;
+  met_overload_ |= IsOwner(place) && reply.error && reply.error->code == Code::kBusy;
   WrittenBack(place, !reply.error, reply.held);
   return Progress(context);
 }
@@ -553,14 +554,17 @@ bool GetOp::LowerToWriteQuorum() {
   return true;
 }
 
+// After kUnavailable the client's node would choose a second leader for the key.
+bool GetOp::AnswerIfOverloaded(OpContext& context) {
+  if (!met_overload_) return false;
+  AnswerWith(context, {Code::kBusy, "the key's other replicas are overloaded; slow down"});
+  return true;
+}
+
 bool GetOp::Progress(OpContext& context) {
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
-      // After kUnavailable the client's node would choose a second leader for the key.
-      if (met_overload_) {
-        AnswerWith(context, {Code::kBusy, "the key's other replicas are overloaded; slow down"});
-        return true;
-      }
+      if (AnswerIfOverloaded(context)) return true;
       if (LowerToWriteQuorum()) return Progress(context);
       AnswerWith(context, TooFewReachable());
       return true;
@@ -615,6 +619,7 @@ bool GetOp::Progress(OpContext& context) {
       phase_ = Phase::kReading;
       if (AskEnough(context)) return false;
       if (coordination_.one_order) return AskAgain(context);
+      if (AnswerIfOverloaded(context)) return true;
       AnswerWith(context, Error{Code::kUnavailable,
                                 "the replicas differ, and too few of them could be repaired to "
                                 "show what they hold; try again"});

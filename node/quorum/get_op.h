@@ -176,6 +176,7 @@ class GetOp {
   // `held`: what the replica had before, if it was asked for that.
   void WrittenBack(size_t place, bool done, std::string held = {});
   bool Progress(OpContext& context);
+  bool AnswerIfOverloaded(OpContext& context);
   Error TooFewReachable() const;
   // Whether what follows may be a blind addition, or a put that keeps unseen values as siblings.
   bool ServesAddition() const;
@@ -219,7 +220,7 @@ class GetOp {
   MonotonicTime waits_since_;
   std::optional<MonotonicTime> hedge_at_;
 
-  bool met_overload_ = false;  // a replica has refused the read as overloaded
+  bool met_overload_ = false;  // a replica has refused a read or a repair as overloaded
   uint8_t full_quorum_ = 0;    // not 0: the r that was lowered
 
   // What this node read here, and said to the others that it holds.

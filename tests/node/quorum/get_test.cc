@@ -268,6 +268,21 @@ TEST(Get, DoesNotAskAFallbackNodeInPlaceOfOverloadedReplicas) {
   EXPECT_EQ(bench.Reply(ticket)->error->code, Code::kBusy);
 }
 
+// After kUnavailable, the forwarder of a command would choose a second leader for the key.
+TEST(Get, IsBusyWhenAnOverloadedReplicaRefusesItsRepair) {
+  Bench bench;
+  bench.GrantLeases();
+  Hold(bench, RecordOf(1, 1, "v"));
+  bench.PeerDown(Bench::Peer(3));
+  const NodeId peer = Bench::Peer(2);
+  const uint64_t ticket = bench.Submit(GetOf("k"));
+  bench.Receive(peer, wire::ReadReply{.op = bench.Sent<wire::ReadRequest>(peer).at(0).op});
+  bench.Receive(peer, wire::WriteReply{.op = bench.Sent<wire::WriteRequest>(peer).at(0).op,
+                                       .error = Error{Code::kBusy, "too many operations"}});
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  EXPECT_EQ(bench.Reply(ticket)->error->code, Code::kBusy);
+}
+
 TEST(Get, IsNotDoneWhenTooFewReplicasCanBeReached) {
   Bench bench;
   bench.GrantLeases();
