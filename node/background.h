@@ -44,9 +44,6 @@ class Background {
   void FollowBuckets(OpContext& context);
   // The size limits of buckets may have changed.
   void FollowLimits(OpContext& context);
-  // See AntiEntropy. Not while records are being removed that might be ours again.
-  void BeginFill(OpContext& context) { anti_entropy_.BeginFill(context.now.monotonic); }
-  bool Filled() const { return anti_entropy_.Filled(); }
 
   // Whether this replica has all that the others held of the token's partition at that time. If
   // not, it copies that: ask again at every tick.
@@ -110,6 +107,7 @@ class Background {
   size_t in_flight() const { return errands_.size(); }
 
   const Activity::Setting& setting() const { return setting_; }
+  Errands& errands() { return errands_; }
   AntiEntropy& anti_entropy() { return anti_entropy_; }
   const AntiEntropy& anti_entropy() const { return anti_entropy_; }
   Syncing& syncing() { return syncing_; }

@@ -74,6 +74,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
   topology.Follow(buckets);
   OpContext context = Context(Now{});
   layouts_.Follow(context, std::move(view));
+  layouts_.mover().fence().Start();
   removals_.FollowView();
 }
 
@@ -164,6 +165,12 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   Resume(context);
 }
 
+bool Node::Core::IsOutdated(ring::Epoch epoch, ring::PartitionId partition) {
+  if (!layouts_.mover().fence().Refuses(epoch, partition)) return false;
+  counters.Add(Count::kRefusedOutdated);
+  return true;
+}
+
 // Hints are kept for members alone, so there are no more owners of hints than members.
 bool Node::Core::MayBeHintedFor(NodeId owner) const {
   if (owner.IsNone()) return true;
@@ -192,6 +199,8 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& 
                                        .error = Error{Code::kBusy, "too many operations"},
                                        .same = false,
                                        .record = {}});
+  } else if (IsOutdated(request.epoch, request.key)) {
+    context.Send(from, wire::ReadReply{.op = request.op, .error = OutdatedEpoch(), .record = {}});
   } else {
     if (request.promise) {
       leases_.NoteVote();
@@ -221,6 +230,12 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
     counters.Add(Count::kRefusedBusy);
     context.Send(from, wire::WriteReply{.op = request.op,
                                         .error = Error{Code::kBusy, "too many operations"}});
+  } else if ((request.hint_for.IsNone() || topology.IsLeaving(kSelf)) &&
+             IsOutdated(request.epoch, request.key)) {
+    // A hint is delivered by its key, so any node that stays may take it.
+    if (request.op != 0) {
+      context.Send(from, wire::WriteReply{.op = request.op, .error = OutdatedEpoch()});
+    }
   } else {
     if (HasVotedRecord(request)) leases_.NoteVote();
     commands_.transactions().NoteWrite(context.now.monotonic, request);
@@ -252,7 +267,17 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestReply re
       reply.op, [&](DigestRead& op) { return op.OnDigestReply(context, from, std::move(reply)); });
 }
 
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::TreeRequest request) {
+  if (!IsOutdated(request.epoch, ring::PartitionId{request.partition})) {
+    return background.Receive(context, from, request);
+  }
+  context.Send(from, wire::TreeReply{.op = request.op, .question = request.question});
+}
+
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentRequest request) {
+  if (IsOutdated(request.epoch, ring::PartitionId{request.partition})) {
+    return context.Send(from, wire::SegmentReply{.op = request.op, .error = OutdatedEpoch()});
+  }
   const auto chunk = storage::DecodeKey(request.from);
   // A damaged replica may have lost chunks, so it cannot be one of a majority.
   const bool is_unfit = request.chunks && chunk && buckets.Find(chunk->bucket).one_order() &&
@@ -328,9 +353,13 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WaitNoti
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestRequest request) {
   const auto keys = UnpackWords(request.keys);
   const auto is_key = [](std::string_view key) { return storage::DecodeKey(key).has_value(); };
+  const auto moves = [this](std::string_view key) {
+    return !topology.IsSettled(topology.newest().PartitionOf({storage::TokenOfKey(key)}));
+  };
   if (!keys || keys->size() > wire::kDigestKeysMax || !std::ranges::all_of(*keys, is_key)) {
     counters.Add(Count::kRefusedMalformed);
-  } else if (operations_.full() || !topology.settled()) {
+  } else if (operations_.full() || layouts_.mover().fence().IsBelowFloor(request.epoch) ||
+             (!topology.settled() && std::ranges::any_of(*keys, moves))) {
     // While data moves, some of what this node holds of a key may lie in hints.
     context.Send(from, wire::DigestReply{.op = request.op, .digests = {}});
   } else {
@@ -423,7 +452,10 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
   FollowReadiness();
   router.Reset(peer);
   commands_.blocking().NoteNewLeaders();
-  if (topology.IsMember(peer)) leases_.PeerUp(context, peer);
+  if (topology.IsMember(peer)) {
+    leases_.PeerUp(context, peer);
+    layouts_.mover().notices().PeerUp(context, peer);
+  }
   background.PeerUp(context, peer);
   Resume(context);
 }

@@ -120,7 +120,8 @@ class Node::Core final : public Router {
                      operations_.recent(),
                      parked_,
                      scripts,
-                     view_.common_format};
+                     view_.common_format,
+                     topology.ring_epoch()};
   }
   Readiness& readiness() { return readiness_; }
   HealthKeeper& health() { return health_; }
@@ -212,6 +213,10 @@ class Node::Core final : public Router {
     removals_.Receive(context, from, notice);
     FollowReadiness();
   }
+  void Handle(OpContext& /*context*/, PeerIndex from, const wire::MoveNotice& notice) {
+    layouts_.mover().notices().Receive(from, notice);
+  }
+  void Handle(OpContext& context, PeerIndex from, wire::TreeRequest request);
   // What is about a partition as a whole.
   template <class Message>
   void Handle(OpContext& context, PeerIndex from, Message message) {
@@ -230,6 +235,12 @@ class Node::Core final : public Router {
   // Writes that the peer relayed from another region may be lost with a connection.
   void NoteConnectionChanged(PeerIndex peer);
 
+  // Whether a request of this epoch is refused, which is counted.
+  bool IsOutdated(ring::Epoch epoch, ring::PartitionId partition);
+  bool IsOutdated(ring::Epoch epoch, std::string_view key) {
+    return layouts_.mover().fence().IsBelowFloor(epoch) &&
+           IsOutdated(epoch, topology.newest().PartitionOf({storage::TokenOfKey(key)}));
+  }
   bool MayBeHintedFor(NodeId owner) const;
   std::vector<NodeId> HintOwnersOf(const OpContext& context, const storage::RecordKey& key) const;
 

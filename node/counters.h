@@ -93,6 +93,7 @@ enum class Count : uint8_t {
   kLogDiskFallbacks,
   kLogPagesWritten,
   kLogPagesMissed,
+  kRefusedOutdated,
 };
 
 inline constexpr auto kCountNames = std::to_array<std::string_view>({
@@ -178,6 +179,7 @@ inline constexpr auto kCountNames = std::to_array<std::string_view>({
     "log_disk_fallbacks",
     "log_pages_written",
     "log_pages_missed",
+    "refused_outdated",
 });
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

@@ -35,9 +35,9 @@ void LayoutFollower::Follow(OpContext& context, BucketTable table) {
   regions_.Follow(context);
   background_.FollowLimits(context);
   if (!owners_change) return;
-  // Anti-entropy makes its tasks anew, and forgets that a fill has begun.
-  filling_.reset();
+  whole_ring_.ForgetFill();
   background_.FollowBuckets(context);
+  if (topology_.moves_by_partition()) mover_.Follow(context.now.monotonic);
 }
 
 void LayoutFollower::Follow(OpContext& context, cluster::View view) {
@@ -73,66 +73,45 @@ void LayoutFollower::BelieveSilentNeighbours(MonotonicTime now) {
   }
 }
 
-uint64_t LayoutFollower::ReadingNow() const {
-  const ring::LayoutHistory& history = *view_.layouts;
-  // What this node read by once it reads by for ever; it may be ahead of those that it has not
-  // heard of yet.
-  const uint64_t before = std::min(std::max(reading_, read_elsewhere_), history.newest().version());
-  return std::max({history.SyncedByAll(), history.ReadBySome(), before});
-}
-
 void LayoutFollower::FollowLayouts(OpContext& context) {
   const ring::LayoutHistory& history = *view_.layouts;
-  const uint64_t reading = ReadingNow();
+  const bool by_partition = history.table() != nullptr;
+  const uint64_t reading = by_partition ? history.ReadBySome() : whole_ring_.Reading();
   const std::tuple going_by(history.oldest().version(), history.newest().version(), reading,
-                            view_.member);
+                            history.steps(), view_.member);
   if (going_by_ == going_by) return;
   going_by_ = going_by;
-  reading_ = reading;
-  health_.ReadBy(reading);
+  health_.ReadBy(by_partition ? history.epoch() : reading);
   topology_.Follow(history, reading);
-  draining_ = true;
   commands_.blocking().NoteNewLeaders();
-  filling_.reset();
   leases_.FollowMembers(context);
   background_.Follow(context);
   regions_.Follow(context);
+  by_partition ? mover_.Follow(context.now.monotonic) : whole_ring_.Follow(reading);
 }
 
 void LayoutFollower::NoteReadElsewhere(OpContext& context, uint64_t layout) {
-  if (layout <= reading_) return;
-  read_elsewhere_ = std::max(read_elsewhere_, layout);
-  FollowLayouts(context);
+  if (!topology_.moves_by_partition() && whole_ring_.NoteReadElsewhere(layout)) {
+    FollowLayouts(context);
+  }
+}
+
+std::optional<NodeMoves> LayoutFollower::Moves() const {
+  if (!topology_.moves_by_partition() || topology_.settled()) return std::nullopt;
+  return mover_.Describe(peers_);
 }
 
 void LayoutFollower::ReportProgress(OpContext& context, bool is_idle) {
   report_.emptied_by = 0;
   if (!view_.member) return;
-  const ring::LayoutHistory& history = *view_.layouts;
-  const uint64_t newest = history.newest().version();
-  const ring::LayoutProgress told = history.ProgressOf(context.peers.IdOf(kSelf));
-  ring::LayoutProgress& reached = report_.progress;
-  draining_ = draining_ && (node_.operations.AnyPlacedBefore(topology_.epoch()) ||
-                            commands_.executor().AnyPlacedBefore(topology_.epoch()));
-  // Data does not move away from the only node that knows that another region may lack it.
-  if (!draining_ && !regions_.has_gap()) {
-    reached.acked = newest;
-    reached.reading = reading_;
-  }
-  // Copies that are to count are made when nobody writes past this node any more.
-  if (told.synced < newest && history.AckedByAll() == newest) {
-    if (filling_ != newest) {
-      if (background_.handover().removing()) return;
-      filling_ = newest;
-      background_.BeginFill(context);
-    } else if (leases_.confirmed() && background_.Filled()) {
-      reached.synced = newest;
-    }
-  }
-  const bool emptied = history.newest().Find(context.peers.IdOf(kSelf))->leaving &&
-                       topology_.settled() && told.reading == newest && leases_.confirmed() &&
-                       background_.handover().done() && context.hints.empty() &&
-                       regions_.all_sent();
+  const bool by_partition = topology_.moves_by_partition();
+  by_partition ? mover_.Tick(context, &report_) : whole_ring_.Advance(context, &report_.progress);
+  const uint64_t newest = topology_.newest().version();
+  const bool emptied =
+      topology_.IsLeaving(kSelf) &&
+      (by_partition ? mover_.HasGivenUpAll() : whole_ring_.HasFinished(peers_.IdOf(kSelf))) &&
+      leases_.confirmed() && background_.handover().done() && context.hints.empty() &&
+      regions_.all_sent();
   if (!emptied) return;
   const MonotonicTime now = context.now.monotonic;
   if (!closing_ || closing_->version != newest) closing_ = {newest, now};
@@ -145,7 +124,10 @@ void LayoutFollower::ReportProgress(OpContext& context, bool is_idle) {
 bool LayoutFollower::RefuseIfAboutToLeave(OpContext& context, const Origin& origin) const {
   // If the members cannot decide on the removal, its clients are better served than refused.
   constexpr int kDeadlinesMax = 5;
-  if (!view_.member || closing_->version != view_.layouts->newest().version() ||
+  const auto is_up = [this](PeerIndex member) { return peers_.Reachable(member); };
+  const bool leaves_majority =
+      2 * std::ranges::count_if(topology_.others(), is_up) > std::ssize(topology_.others());
+  if (!view_.member || !leaves_majority || closing_->version != view_.layouts->newest().version() ||
       context.now.monotonic >= closing_->since + kDeadlinesMax * node_.options.deadline_default) {
     return false;
   }

@@ -12,6 +12,8 @@
 #include "node/features/commands/commands.h"
 #include "node/features/regions/regions.h"
 #include "node/health_keeper.h"
+#include "node/moves/partition_mover.h"
+#include "node/moves/whole_ring_move.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
 
@@ -38,6 +40,8 @@ class LayoutFollower {
   void Follow(OpContext& context, cluster::View view);
   void Follow(OpContext& context, BucketTable table);
   const cluster::Report& report() const { return report_; }
+  std::optional<NodeMoves> Moves() const;
+  PartitionMover& mover() { return mover_; }
 
   // A peer reads by this version of the layout, and may take over keys by it before gossip has
   // brought the news.
@@ -63,8 +67,6 @@ class LayoutFollower {
   void Believe(MonotonicTime now, const cluster::View& view);
   // Does nothing if only the progress of other members has changed, as in most views.
   void FollowLayouts(OpContext& context);
-  // The live version that reads use.
-  uint64_t ReadingNow() const;
   bool RefuseIfAboutToLeave(OpContext& context, const Origin& origin) const;
 
   const Services node_;
@@ -78,15 +80,14 @@ class LayoutFollower {
   Commands& commands_;
   Regions& regions_;
 
+  const MoveParts parts_{node_, leases_, background_, commands_, regions_};
+  PartitionMover mover_{parts_};
+  WholeRingMove whole_ring_{parts_};
   cluster::Report report_;
-  bool draining_ = false;  // a request that an older topology has placed may still be in flight
   std::optional<Closing> closing_;
-  uint64_t reading_ = 0;
-  uint64_t read_elsewhere_ = 0;  // the newest version that a leader notice has named
   // What the topology was made from: the oldest and the newest live version, the version for reads,
-  // and whether this node is a member.
-  std::optional<std::tuple<uint64_t, uint64_t, uint64_t, bool>> going_by_;
-  std::optional<uint64_t> filling_;  // the version that this node is being filled for
+  // the steps of partitions, and whether this node is a member.
+  std::optional<std::tuple<uint64_t, uint64_t, uint64_t, uint64_t, bool>> going_by_;
 };
 
 }  // namespace eddy::node

@@ -355,6 +355,7 @@ size_t Node::StopSyncs(Now now) { return core_->background.StopSyncs(now.monoton
 const HintBook& Node::hint_book() const { return core_->hints; }
 uint64_t Node::life() const { return core_->lease.lease().boot; }
 const ring::Layout& Node::layout() const { return core_->topology.layout(); }
+std::optional<NodeMoves> Node::Moves() const { return core_->layouts().Moves(); }
 bool Node::handed_over() const { return core_->background.handover().done(); }
 
 NodeId Node::id() const { return core_->id(); }

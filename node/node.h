@@ -217,8 +217,11 @@ class Node {
   const HintBook& hint_book() const;
   // A random number of this start.
   uint64_t life() const;
-  // The layout that reads go by; this node alone, before it knows a cluster.
+  // The layout that reads go by; this node alone, before it knows a cluster. While partitions use
+  // several, it is their ring::Layout::Blend.
   const ring::Layout& layout() const;
+  // nullopt: no data moves, or all partitions move together.
+  std::optional<NodeMoves> Moves() const;
   NodeFilling Filling() const;
   // Whether nothing is held here any more that others should hold.
   bool handed_over() const;

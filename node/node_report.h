@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,19 @@ struct NodeFilling {
   size_t copied = 0;              // of them, that one of the former owners has given whole
   size_t checked = 0;             // that all have, when nobody could write past this node any more
   std::vector<uint32_t> missing;  // the partitions that are not copied
+};
+
+// A partition whose replicas change (ring/partition_table.h).
+struct MovingPartition {
+  uint32_t partition = 0;
+  bool has_switched = false;      // only its release is left
+  std::set<NodeId> copying = {};  // the members that have not copied it yet
+  std::set<NodeId> absent = {};   // those that its next step needs, and that cannot be reached
+};
+struct NodeMoves {
+  size_t switched = 0;  // partitions whose reads have reached the newest layout since moves began
+  std::vector<MovingPartition> partitions = {};
+  std::set<NodeId> use_target = {};  // the members whose requests all reach the newest layout
 };
 
 // The builds of the Merkle trees that this node lacks.

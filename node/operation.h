@@ -120,6 +120,7 @@ struct OpContext {
   ParkedRequests& parked;
   ScriptTime& scripts;
   uint32_t common_format = 0;  // as in cluster::View
+  ring::Epoch ring_epoch = 0;  // as in Topology
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;

@@ -31,7 +31,17 @@ std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> membe
   return earliest == UINT64_MAX ? std::nullopt : earliest;
 }
 
-PartitionCoverage::PartitionCoverage(const Layout* layout) : layout_(layout) {
+std::vector<bool> PartitionsUsing(const LayoutHistory& history, const Layout& layout) {
+  std::vector<bool> uses;
+  if (history.table() == nullptr || layout.version() == history.newest().version()) return uses;
+  for (const PartitionState& state : history.table()->states()) {
+    uses.push_back(state.serving == layout.version() || state.former == layout.version());
+  }
+  return uses;
+}
+
+PartitionCoverage::PartitionCoverage(const Layout* layout, std::vector<bool> uses)
+    : layout_(layout), uses_(std::move(uses)) {
   std::map<std::string_view, size_t> numbers;
   for (const Member& member : layout->members()) {
     machines_.push_back(numbers.emplace(MachineOf(member.name), numbers.size()).first->second);
@@ -44,6 +54,10 @@ void PartitionCoverage::Require(const Shares& shares, std::optional<PartitionId>
   std::vector<MemberIndex> list;
   const uint32_t end = only ? only->value + 1 : layout_->partition_count();
   for (uint32_t partition = only ? only->value : 0; partition < end; ++partition) {
+    if (!uses_.empty() && !uses_[partition]) {
+      has_skipped_ = true;
+      continue;
+    }
     list.clear();
     for (const auto& [region, count] : shares) {
       const auto replicas = layout_->FindRegion(region)->PreferenceList({partition}, count);
@@ -66,7 +80,7 @@ std::optional<uint64_t> PartitionCoverage::EarliestTick(const SinceOf& since_of)
   since.reserve(machines_.size());
   for (const Member& member : layout_->members())
     since.push_back(since_of(member).value_or(UINT64_MAX));
-  uint64_t earliest = quorums_.empty() ? UINT64_MAX : 0;
+  uint64_t earliest = quorums_.empty() && !has_skipped_ ? UINT64_MAX : 0;
   std::vector<uint64_t> ticks;  // of each machine
   for (const auto& [replicas, quorum] : quorums_) {
     ticks.clear();

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "ring/layout.h"
+#include "ring/layout_history.h"
 
 namespace eddy::ring {
 
@@ -31,6 +32,9 @@ using RegionWriteQuorum = std::function<size_t(const std::string& region, size_t
 std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> members,
                                             const RegionWriteQuorum& quorum_of);
 
+// For PartitionCoverage. A member that has left is still listed in the layouts that others use.
+std::vector<bool> PartitionsUsing(const LayoutHistory& history, const Layout& layout);
+
 // The sets of replicas that acknowledge writes in one layout, which must outlive it.
 class PartitionCoverage {
  public:
@@ -39,7 +43,8 @@ class PartitionCoverage {
   // As MemberHistory::since.
   using SinceOf = std::function<std::optional<uint64_t>(const Member&)>;
 
-  explicit PartitionCoverage(const Layout* layout);
+  // `uses`: by partition, whether its writes go to this layout. Empty: those of all do.
+  explicit PartitionCoverage(const Layout* layout, std::vector<bool> uses = {});
 
   // Adds the replicas of every partition, or of `only`. Requires regions of the layout.
   void Require(const Shares& shares, std::optional<PartitionId> only,
@@ -52,6 +57,8 @@ class PartitionCoverage {
 
  private:
   const Layout* layout_;
+  std::vector<bool> uses_;
+  bool has_skipped_ = false;      // a partition that was required does not use the layout
   std::vector<size_t> machines_;  // a number for the machine of each member
   // The least write quorum of each set of replicas, which is sorted by machine.
   std::map<std::vector<MemberIndex>, size_t> quorums_;

@@ -436,6 +436,64 @@ Layout Layout::Only(RegionId region) const {
   return Layout(std::move(parts));
 }
 
+Layout Layout::Blend(std::span<const Layout* const> of_partitions,
+                     const std::function<bool(NodeId)>& has_departed) {
+  std::map<uint64_t, const Layout*> by_version;
+  for (const Layout* const layout : of_partitions) by_version[layout->version()] = layout;
+  Layout blend = *by_version.rbegin()->second;
+  std::map<NodeId, Member> members;
+  for (const auto& [version, layout] : by_version) {
+    for (Member member : layout->members()) {
+      if (has_departed(member.id) || blend.FindRegion(member.region) == nullptr) continue;
+      // A member keeps its weight for as long as it serves some partitions.
+      if (member.weight == 0 && members.contains(member.id)) {
+        member.weight = members[member.id].weight;
+        member.leaving &= member.weight == 0;
+      }
+      members[member.id] = std::move(member);
+    }
+  }
+  blend.parts_.version = by_version.begin()->first;
+  blend.parts_.origin = by_version.begin()->second->parts_.origin;
+  blend.parts_.members.clear();
+  blend.ids_.clear();
+  for (auto& [id, member] : members) {
+    blend.ids_.push_back(id);
+    blend.parts_.members.push_back(std::move(member));
+  }
+  for (size_t i = 0; i < blend.regions_.size(); ++i) {
+    if (!blend.regions_[i].holds_data()) continue;
+    std::vector<MemberIndex>& owners =
+        blend.has_regions() ? blend.parts_.regions[i].owners : blend.parts_.owners;
+    owners = blend.BlendWalks(of_partitions, &blend.regions_[i]);
+  }
+  blend.encoded_ = EncodeParts(blend.parts_);
+  blend.digest_ =
+      blend.version() == 1 ? by_version.begin()->second->digest_ : Hash128(blend.encoded_);
+  return blend;
+}
+
+std::vector<MemberIndex> Layout::BlendWalks(std::span<const Layout* const> of_partitions,
+                                            Region* region) const {
+  std::vector<std::vector<MemberIndex>> walks(partition_count());
+  region->walk_length_ = kWalkMax;
+  for (uint32_t i = 0; i < walks.size(); ++i) {
+    const Layout& layout = *of_partitions[i];
+    for (const MemberIndex listed : layout.FindRegion(region->id())->Walk({i})) {
+      if (const auto index = IndexOf(layout.member(listed).id)) walks[i].push_back(*index);
+    }
+    region->walk_length_ = std::min(region->walk_length_, walks[i].size());
+  }
+  std::vector<MemberIndex> first_owners;
+  region->walks_.clear();
+  for (std::vector<MemberIndex>& walk : walks) {
+    walk.resize(region->walk_length_);
+    region->walks_.insert(region->walks_.end(), walk.begin(), walk.end());
+    if (!walk.empty()) first_owners.push_back(walk.front());
+  }
+  return first_owners;
+}
+
 bool Layout::IsMajority(const std::set<NodeId>& voters) const {
   RegionMask agreeing = 0;
   for (const Region& region : regions_) {

@@ -7,6 +7,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <span>
@@ -148,6 +149,12 @@ class Layout {
   // The same layout as if the members of all other regions had weight 0. Requires that the region
   // holds data.
   Layout Only(RegionId region) const;
+  // One layout in which each partition has the walk that `of_partitions` gives it, to tell clients
+  // where its reads go. It has the oldest of their versions, and all their members except the
+  // departed ones, which must be no replicas. Its encoding has only the first replicas. Requires
+  // the same regions with data in all of them.
+  static Layout Blend(std::span<const Layout* const> of_partitions,
+                      const std::function<bool(NodeId)>& has_departed);
   // Whether the voters are a majority of the machines (ring/machine.h) in more than half of the
   // regions, or in exactly half that include the one that was added first.
   bool IsMajority(const std::set<NodeId>& voters) const;
@@ -178,6 +185,9 @@ class Layout {
  private:
   explicit Layout(LayoutParts parts);
   static std::string EncodeParts(const LayoutParts& parts);
+  // Gives one of this layout's regions the walks for Blend, and returns their first members.
+  std::vector<MemberIndex> BlendWalks(std::span<const Layout* const> of_partitions,
+                                      Region* region) const;
 
   LayoutParts parts_;
   std::string encoded_;  // kept: all news of layouts is told and compared by it

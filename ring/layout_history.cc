@@ -1,5 +1,6 @@
 #include "ring/layout_history.h"
 
+#include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
@@ -10,105 +11,80 @@ namespace eddy::ring {
 
 namespace {
 
-constexpr uint64_t kHistoryFormat = 1;
-constexpr uint64_t kProgressNoteFormat = 2;
+constexpr uint64_t kFormatWithProgress = 1;
+constexpr uint64_t kFormatWithTable = 3;  // 2 is a ProgressNote
 
 }  // namespace
 
-std::string ProgressNote::Encode() const {
-  std::string out;
-  AppendVarint(&out, kProgressNoteFormat);
-  AppendBigEndian64(&out, newest.high);
-  AppendBigEndian64(&out, newest.low);
-  AppendVarint(&out, progress.acked);
-  AppendVarint(&out, progress.synced);
-  AppendVarint(&out, progress.reading);
-  return out;
-}
-
-std::optional<ProgressNote> ProgressNote::Decode(std::string_view bytes) {
-  ByteReader reader(bytes);
-  if (reader.Varint() != kProgressNoteFormat) return std::nullopt;
-  ProgressNote note;
-  note.newest.high = reader.BigEndian64();
-  note.newest.low = reader.BigEndian64();
-  note.progress = {.acked = reader.Varint(), .synced = reader.Varint(), .reading = reader.Varint()};
-  if (!reader.AtEnd()) return std::nullopt;
-  return note;
-}
-
-LayoutHistory::LayoutHistory(Layout only) {
-  const uint64_t version = only.version();
-  for (const Member& member : only.members()) {
-    progress_[member.id] = {.acked = version, .synced = version, .reading = version};
-  }
-  live_.push_back(std::move(only));
-}
+LayoutHistory::LayoutHistory(Layout only) : progress_(only) { live_.push_back(std::move(only)); }
 
 const Layout* LayoutHistory::Find(uint64_t version) const {
   if (version < oldest().version() || version > newest().version()) return nullptr;
   return &live_[version - oldest().version()];
 }
 
-bool LayoutHistory::IsFull() const {
+size_t LayoutHistory::LayoutBytes() const {
   size_t bytes = 0;
   for (const Layout& layout : live_) bytes += layout.Encode().size();
-  return bytes >= kLayoutBytesMax;
+  return bytes;
 }
 
 bool LayoutHistory::RemovesMembers() const {
-  const auto is_removed = [this](const Member& each) { return newest().Find(each.id) == nullptr; };
+  const auto is_removed = [this](const Member& each) {
+    return newest().Find(each.id) == nullptr && !HasDeparted(each.id);
+  };
   return std::ranges::any_of(live_, [&](const Layout& layout) {
     return std::ranges::any_of(layout.members(), is_removed);
   });
 }
 
-LayoutProgress LayoutHistory::ProgressOf(NodeId member) const {
-  const auto found = progress_.find(member);
-  return found == progress_.end() ? LayoutProgress() : found->second;
-}
-
-uint64_t LayoutHistory::ReachedByAll(uint64_t LayoutProgress::* what) const {
-  uint64_t reached = newest().version();
-  for (const Member& member : newest().members()) {
-    reached = std::min(reached, ProgressOf(member.id).*what);
-  }
-  return std::max(reached, oldest().version());
-}
-
 uint64_t LayoutHistory::SyncedByAll() const {
-  const uint64_t least = ReachedByAll(&LayoutProgress::synced);
-  const auto is_further = [&](const auto& each) { return each.second.synced > least; };
-  return std::ranges::any_of(progress_, is_further) ? oldest().version() : least;
+  const uint64_t least = progress_.ReachedByAll(&LayoutProgress::synced, live_);
+  const bool is_common = progress_.ReachedBySome(&LayoutProgress::synced, live_) == least;
+  return is_common ? least : oldest().version();
 }
 
 uint64_t LayoutHistory::ReadBySome() const {
-  uint64_t read = oldest().version();
-  for (const auto& [member, progress] : progress_) read = std::max(read, progress.reading);
-  return read;
+  // Once one member reads by a layout, all hold what it gives them and write to it.
+  return table_ ? table_->OldestServing()
+                : progress_.ReachedBySome(&LayoutProgress::reading, live_);
 }
 
-Status LayoutHistory::Add(Layout next) {
+Status LayoutHistory::CheckNext(const Layout& next) const {
   if (next.version() != newest().version() + 1 || next.origin() != origin()) {
     return Fail(Code::kConflict, fmt::format("layout version {} does not follow version {}",
                                              next.version(), newest().version()));
   }
   if (IsFull()) return Fail(Code::kBusy, fmt::format("{} layouts are live already", live_.size()));
+  return {};
+}
+
+Status LayoutHistory::Add(Layout next) {
+  if (table_) return Add(Target{.layout = std::move(next)});
+  if (Status ok = CheckNext(next); !ok) return ok;
   live_.push_back(std::move(next));
-  ForgetStrangers();
+  progress_.ForgetStrangers(newest());
   DropUnread();
   return {};
 }
 
+Status LayoutHistory::Add(Target next) {
+  if (Status ok = CheckNext(next.layout); !ok) return ok;
+  if (!table_) table_.emplace(newest());
+  progress_ = {};
+  table_->Retarget(next.departed);
+  live_.push_back(std::move(next.layout));
+  DropUnread();
+  return {};
+}
+
+void LayoutHistory::Apply(const PartitionSteps& steps) {
+  table_->Apply(steps);
+  DropUnread();
+}
+
 bool LayoutHistory::Advance(NodeId member, LayoutProgress progress) {
-  if (newest().Find(member) == nullptr) return false;
-  const uint64_t newest_version = newest().version();
-  LayoutProgress& known = progress_[member];
-  const LayoutProgress before = known;
-  known.acked = std::max(known.acked, std::min(progress.acked, newest_version));
-  known.synced = std::max(known.synced, std::min(progress.synced, newest_version));
-  known.reading = std::max(known.reading, std::min(progress.reading, newest_version));
-  if (known == before) return false;
+  if (table_ || !progress_.Advance(member, progress, newest())) return false;
   DropUnread();
   return true;
 }
@@ -125,6 +101,14 @@ Result<bool> LayoutHistory::Join(const LayoutHistory& other) {
                   fmt::format("its layout version {} is not ours", layout.version()));
     }
   }
+  if (table_ || other.table_) {
+    // Each decision includes all before it. Only a layout without a vote can follow an earlier
+    // table, and it prevails because the members that knew the later one are lost.
+    const bool is_news =
+        std::tuple(other.newest().version(), other.table_) > std::tuple(newest().version(), table_);
+    if (is_news) *this = other;
+    return is_news;
+  }
   const LayoutHistory before = *this;
   // Each side's oldest is live because all had reached it, so nobody needs what is older.
   const uint64_t first = std::max(oldest().version(), other.oldest().version());
@@ -135,41 +119,25 @@ Result<bool> LayoutHistory::Join(const LayoutHistory& other) {
     live.push_back(layout != nullptr ? *layout : *other.Find(version));
   }
   live_ = std::move(live);
-  for (const auto& [member, progress] : other.progress_) {
-    LayoutProgress& known = progress_[member];
-    known.acked = std::max(known.acked, progress.acked);
-    known.synced = std::max(known.synced, progress.synced);
-    known.reading = std::max(known.reading, progress.reading);
-  }
-  ForgetStrangers();
+  progress_.Join(other.progress_);
+  progress_.ForgetStrangers(newest());
   return !(*this == before);
 }
 
-void LayoutHistory::ForgetStrangers() {
-  std::erase_if(progress_,
-                [&](const auto& entry) { return newest().Find(entry.first) == nullptr; });
-}
-
 void LayoutHistory::DropUnread() {
-  const uint64_t read = ReadByAll();
+  const uint64_t read = table_ ? table_->OldestInUse() : ReadByAll();
   if (read == oldest().version()) return;
-  if (AckedByAll() < newest().version() && RemovesMembers()) return;
+  if (!table_ && AckedByAll() < newest().version() && RemovesMembers()) return;
   std::erase_if(live_, [&](const Layout& layout) { return layout.version() < read; });
+  if (table_) table_->ForgetDeparted(live_);
 }
 
 std::string LayoutHistory::Encode() const {
   std::string out;
-  AppendVarint(&out, kHistoryFormat);
+  AppendVarint(&out, table_ ? kFormatWithTable : kFormatWithProgress);
   AppendVarint(&out, live_.size());
   for (const Layout& layout : live_) AppendBytes(&out, layout.Encode());
-  AppendVarint(&out, progress_.size());
-  for (const auto& [member, progress] : progress_) {
-    AppendBigEndian64(&out, member.high);
-    AppendBigEndian64(&out, member.low);
-    AppendVarint(&out, progress.acked);
-    AppendVarint(&out, progress.synced);
-    AppendVarint(&out, progress.reading);
-  }
+  table_ ? table_->AppendTo(&out) : progress_.AppendTo(&out);
   return out;
 }
 
@@ -180,11 +148,11 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes) {
   ByteReader reader(bytes);
   const uint64_t format = reader.Varint();
   if (!reader.ok()) return corrupt("no format");
-  if (format != kHistoryFormat) {
+  if (format != kFormatWithProgress && format != kFormatWithTable) {
     return Fail(Code::kWrongCluster,
                 fmt::format("a layout history of format {}, this version knows {}; upgrade this "
                             "node",
-                            format, kHistoryFormat));
+                            format, kFormatWithTable));
   }
   LayoutHistory history;
   const uint64_t count = reader.Varint();
@@ -198,21 +166,13 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes) {
     }
     history.live_.push_back(*std::move(layout));
   }
-  const uint64_t members = reader.Varint();
-  if (!reader.ok() || members > kMembersMax) return corrupt("its members");
-  for (uint64_t i = 0; i < members && reader.ok(); ++i) {
-    NodeId member;
-    member.high = reader.BigEndian64();
-    member.low = reader.BigEndian64();
-    LayoutProgress progress{
-        .acked = reader.Varint(), .synced = reader.Varint(), .reading = reader.Varint()};
-    const bool ascending = history.progress_.empty() || history.progress_.rbegin()->first < member;
-    const uint64_t most = history.newest().version();
-    if (!ascending || progress.acked > most || progress.synced > most || progress.reading > most ||
-        history.newest().Find(member) == nullptr) {
-      return corrupt("a member's progress");
-    }
-    history.progress_.emplace(member, progress);
+  if (format == kFormatWithTable) {
+    history.table_ = PartitionTable::Read(&reader, history.live_);
+    if (!history.table_) return corrupt("its partitions");
+  } else {
+    auto progress = MemberProgress::Read(&reader, history.newest());
+    if (!progress) return corrupt("a member's progress");
+    history.progress_ = *std::move(progress);
   }
   if (!reader.AtEnd()) return corrupt("it ends too early or too late");
   return history;

@@ -137,6 +137,8 @@ inline constexpr uint32_t kFormatOfSubscriptionOrder = 20;
 inline constexpr uint32_t kFormatOfTrackedReads = 20;
 // Rounds of tombstone removal have numbers (node/tombstones/removal_rounds.h), and share fences.
 inline constexpr uint32_t kFormatOfRemovalRounds = 20;
+// Layouts with a table (ring/partition_table.h), its decisions, and wire::MoveNotice.
+inline constexpr uint32_t kFormatOfPartitionTables = 20;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -21,14 +21,14 @@ static_assert(std::endian::native == std::endian::little);
 // table begins with the distance back to its vtable, and other references count forward from
 // themselves. A vtable holds its own size, the table's size, and the offset of each field.
 struct FixedHead {
-  uint32_t to_root = 36;
+  uint32_t to_root = 44;
   std::array<uint16_t, 5> root_vtable = {10, 20, /*op*/ 12, /*body_type*/ 8, /*body*/ 4};
-  std::array<uint16_t, 11> body_vtable = {};
-  uint32_t to_root_vtable = 32;
+  std::array<uint16_t, 15> body_vtable = {};
+  uint32_t to_root_vtable = 40;
   uint32_t to_body = 16;
   uint32_t body_type = 0;
 };
-constexpr uint32_t kToBodyVtable = 42;
+constexpr uint32_t kToBodyVtable = 50;
 
 template <class Table>
 struct FixedMessage {
@@ -49,7 +49,7 @@ struct FixedRead {
   uint32_t to_key = 32;
   uint64_t budget_us = 0;
   Digest have = {};
-  uint32_t padding = 0;
+  uint32_t epoch = 0;
   uint32_t key_bytes = 0;  // begins the key's vector
 };
 
@@ -61,7 +61,7 @@ struct FixedWrite {
   uint8_t background = 0;
   uint8_t uses_reserve = 0;
   uint8_t overwrites = 0;
-  uint32_t padding = 0;
+  uint32_t epoch = 0;
   uint32_t to_record = 0;
   uint32_t key_bytes = 0;  // begins the key's vector, which the record's follows
 };
@@ -87,7 +87,8 @@ constexpr FixedHead kReadRequestHead =
     MakeFixedHead(flat::PeerBody::ReadRequest, offsetof(FixedRead, key_bytes),
                   {{flat::ReadRequest::VT_KEY, offsetof(FixedRead, to_key)},
                    {flat::ReadRequest::VT_HAVE, offsetof(FixedRead, have)},
-                   {flat::ReadRequest::VT_BUDGET_US, offsetof(FixedRead, budget_us)}});
+                   {flat::ReadRequest::VT_BUDGET_US, offsetof(FixedRead, budget_us)},
+                   {flat::ReadRequest::VT_EPOCH, offsetof(FixedRead, epoch)}});
 constexpr FixedHead kReadReplyHead =
     MakeFixedHead(flat::PeerBody::ReadReply, sizeof(FixedReply),
                   {{flat::ReadReply::VT_SAME, offsetof(FixedReply, flag)},
@@ -100,7 +101,8 @@ constexpr FixedHead kWriteRequestHead =
                    {flat::WriteRequest::VT_BUDGET_US, offsetof(FixedWrite, budget_us)},
                    {flat::WriteRequest::VT_BACKGROUND, offsetof(FixedWrite, background)},
                    {flat::WriteRequest::VT_USES_RESERVE, offsetof(FixedWrite, uses_reserve)},
-                   {flat::WriteRequest::VT_OVERWRITES, offsetof(FixedWrite, overwrites)}});
+                   {flat::WriteRequest::VT_OVERWRITES, offsetof(FixedWrite, overwrites)},
+                   {flat::WriteRequest::VT_EPOCH, offsetof(FixedWrite, epoch)}});
 constexpr FixedHead kWriteReplyHead =
     MakeFixedHead(flat::PeerBody::WriteReply, sizeof(FixedReply),
                   {{flat::WriteReply::VT_OVERWRITES, offsetof(FixedReply, flag)}});
@@ -161,10 +163,11 @@ bool IsFixedWrite(std::string_view payload) {
 // These functions bind all members, so that a new one does not compile until it is handled here.
 
 bool AppendInFixedLayout(const ReadRequest& request, std::string* out) {
-  const auto& [op, key, have, budget, as_owner, promise] = request;
+  const auto& [op, key, have, budget, as_owner, promise, epoch] = request;
   if (!have || as_owner || promise) return false;
   const FixedRead table{.budget_us = ToMicroseconds(budget),
                         .have = *have,
+                        .epoch = epoch,
                         .key_bytes = static_cast<uint32_t>(key.size())};
   const FixedMessage<FixedRead> message{kReadRequestHead, op, table};
   AppendFrameOfParts(FrameKind::kPeerMessage, {ObjectBytes(message), key}, out);
@@ -180,7 +183,7 @@ bool AppendInFixedLayout(const ReadReply& reply, std::string* out) {
 
 bool AppendInFixedLayout(const WriteRequest& request, std::string* out) {
   const auto& [op, key, record, durability, budget, hint_for, background, more, uses_reserve,
-               overwrites, receipts, outbox] = request;
+               overwrites, receipts, outbox, epoch] = request;
   if (!hint_for.IsNone() || !more.empty() || !receipts.empty() || outbox != OutboxMark()) {
     return false;
   }
@@ -189,6 +192,7 @@ bool AppendInFixedLayout(const WriteRequest& request, std::string* out) {
                          .background = static_cast<uint8_t>(background),
                          .uses_reserve = static_cast<uint8_t>(uses_reserve),
                          .overwrites = static_cast<uint8_t>(overwrites),
+                         .epoch = epoch,
                          .to_record = static_cast<uint32_t>(DistanceToRecord(key.size())),
                          .key_bytes = static_cast<uint32_t>(key.size())};
   const FixedMessage<FixedWrite> message{kWriteRequestHead, op, table};

@@ -245,6 +245,8 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromBody(op, *message.body_as_RemovalNotice());
     case flat::PeerBody::HintNotice:
       return FromBody(op, *message.body_as_HintNotice());
+    case flat::PeerBody::MoveNotice:
+      return FromBody(op, *message.body_as_MoveNotice());
     case flat::PeerBody::ReapRequest:
     case flat::PeerBody::NONE:
       break;

@@ -57,5 +57,6 @@ template PeerMessage::PeerMessage(LagRequest&&);
 template PeerMessage::PeerMessage(LagReply&&);
 template PeerMessage::PeerMessage(RemovalNotice&&);
 template PeerMessage::PeerMessage(HintNotice&&);
+template PeerMessage::PeerMessage(MoveNotice&&);
 
 }  // namespace eddy::wire

@@ -1,6 +1,8 @@
 // What nodes say to each other, as plain values. `op` is the sender's name for an operation and
 // comes back in the reply; a reply to an op that is no more is late, not wrong. Records travel
 // encoded (storage/records/record_codec.h) and keys as record keys (storage/records/key.h).
+// `epoch` says when the sender chose the receiver, which refuses the request if the partition has
+// moved since (node/moves/epoch_fence.h).
 #pragma once
 
 #include <cstdint>
@@ -19,6 +21,7 @@
 #include "base/time.h"
 #include "model/record/removal_marks.h"
 #include "model/record/round.h"
+#include "ring/epoch.h"
 #include "ring/member.h"
 #include "ring/region.h"
 #include "wire/candidacy.h"
@@ -38,6 +41,7 @@ struct ReadRequest {
   // Of a key of a linearizable bucket: no change of a lesser round is to be taken from now on. The
   // record in the reply says whether that was promised (storage/features/voted/voted.h).
   std::optional<lattice::Round> promise = {};
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const ReadRequest&, const ReadRequest&) = default;
 };
@@ -55,6 +59,7 @@ struct ReadReply {
 struct DigestRequest {
   uint64_t op = 0;
   std::string keys;  // packed (base/text/words.h)
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const DigestRequest&, const DigestRequest&) = default;
 };
@@ -106,6 +111,7 @@ struct WriteRequest {
   std::string receipts = {};
   // Set: the receiver notes the keys, and sends them to the other regions if the sender does not.
   OutboxMark outbox = {};
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -203,6 +209,7 @@ struct TreeRequest {
   // cells as hashes, or none.
   uint32_t filter_part = 0;
   bool may_wait = false;  // it begins a comparison that is no transfer and repairs no damage
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const TreeRequest&, const TreeRequest&) = default;
 };
@@ -249,6 +256,7 @@ struct SegmentRequest {
   bool types = false;
   // Not empty: only the tokens from the first to the second of each pair, which ascend.
   std::vector<std::pair<uint64_t, uint64_t>> spans = {};
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };
@@ -444,6 +452,19 @@ struct HintNotice {
   friend bool operator==(const HintNotice&, const HintNotice&) = default;
 };
 
+// How far the sender has come while partitions move (node/moves/partition_mover.h). Since disk
+// format 20.
+struct MoveNotice {
+  uint64_t op = 0;
+  ring::Epoch drained = 0;            // all requests that it placed before this epoch have ended
+  ring::Epoch fenced = 0;             // it refuses such requests of others, also after a restart
+  uint64_t target = 0;                // the version of the layout that `copied` is for
+  std::vector<uint32_t> copied = {};  // partitions, ascending
+  bool has_damage = false;            // it may have lost records, which it is copying back
+
+  friend bool operator==(const MoveNotice&, const MoveNotice&) = default;
+};
+
 // The reaper's steps for many keys at once (node/tombstones/sweep.h): "Which of these records do
 // you hold, durably?" With `remove`: "Forget those that you hold."
 struct SweepRequest {
@@ -549,7 +570,7 @@ struct LeaderNotice {
   uint64_t op = 0;
   uint64_t life = 0;
   Fitness fitness = Fitness::kAbsent;
-  uint64_t layout = 0;  // the version that its reads use
+  uint64_t layout = 0;  // its ring::Epoch; before that, the version that its reads use
   // The sum of a life and a term of the receiver: all commands that the sender had begun before it
   // heard of that term have ended.
   uint64_t acknowledged = 0;
@@ -576,6 +597,7 @@ struct OutcomeRequest {
   // If it has: copy the records to these replicas, and reply when `copies` of them are durable.
   std::vector<NodeId> replicas = {};
   uint8_t copies = 0;
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const OutcomeRequest&, const OutcomeRequest&) = default;
 };
@@ -706,7 +728,7 @@ using PeerBodies =
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, Publication,
                  WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply, CountRequest,
                  CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
-                 Parcel, ParcelReply, LagRequest, LagReply, RemovalNotice, HintNotice>;
+                 Parcel, ParcelReply, LagRequest, LagReply, RemovalNotice, HintNotice, MoveNotice>;
 
 template <class Body, class Variant>
 inline constexpr bool kIsAlternative = false;

@@ -38,7 +38,7 @@ std::vector<AntiEntropy::Task> AntiEntropy::TasksOf(const Topology& topology, co
   for (const std::vector<PeerIndex>& list : topology.FarOwners({partition}, n)) {
     for (const PeerIndex peer : list) {
       const bool are_first = owners.front() == kSelf && list.front() == peer;
-      Task& task = add(peer, are_first && topology.settled());
+      Task& task = add(peer, are_first && topology.IsSettled({partition}));
       task.far = topology.RegionOf(peer);
       // When a region catches up, the replicas here begin with different partitions.
       task.turn = static_cast<uint32_t>((std::ranges::find(owners, kSelf) - owners.begin()) *
@@ -77,9 +77,15 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
   partitions_.clear();
   queue_.clear();
   under_way_ = 0;
-  if (fills_ == 0) filling_since_.reset();
+  if (fills_ == 0) {
+    filling_since_.reset();
+    finished_.clear();
+    finished_partitions_ = 0;
+  }
   fills_ = 0;
-  fill_from_.reset();
+  const bool has_same_target = target_ == topology.newest().version();
+  target_.reset();
+  if (topology.moves_by_partition()) target_ = topology.newest().version();
   copying_.clear();
   for (uint32_t partition = 0; partition < topology.layout().partition_count(); ++partition) {
     bool owned = false;
@@ -99,10 +105,11 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
           if (task.source) {
             task.records = known->records;
             task.bytes = known->bytes;
+            if (has_same_target) task.counts_from = known->counts_from;
           }
         }
         fills_ += task.source ? 1 : 0;
-        if (task.source || !IsMended(task)) task.due = now;
+        if (IsNeeded(task)) task.due = now;
         tasks_.push_back(task);
       }
     }
@@ -114,6 +121,42 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
     const bool goes_on = task.source || !IsMended(task) || (task.begins && enabled());
     if (goes_on) queue_.insert(PlaceOf(index));
   }
+  if (!target_) return;
+  NoteFinishedFills(before);
+  for (const uint32_t partition : partitions_) FinishFirst(partition);
+}
+
+void AntiEntropy::NoteFinishedFills(std::span<const Task> before) {
+  std::set<uint32_t> partitions;
+  for (const Task& task : before) {
+    const std::span<const Task> kept = TasksOf(task.partition, task.n);
+    if (!task.source || kept.empty() || std::ranges::any_of(kept, &Task::source)) continue;
+    partitions.insert(task.partition);
+    FillSource& source = finished_[task.peer];
+    source.checked = source.copied = ++source.comparisons;
+    source.records += task.records;
+    source.bytes += task.bytes;
+  }
+  finished_partitions_ += partitions.size();
+}
+
+void AntiEntropy::FinishFirst(uint32_t partition) {
+  const auto tasks = std::ranges::equal_range(tasks_, partition, {}, &Task::partition);
+  const auto has_begun = [](const Task& task) { return task.source && task.bytes > 0; };
+  if (std::ranges::none_of(tasks, has_begun)) return;
+  for (const Task& task : tasks) {
+    if (task.is_filled() || !task.counts_from || task.under_way || task.misses > 0) continue;
+    Postpone(static_cast<size_t>(&task - tasks_.data()), MonotonicTime());
+  }
+}
+
+// Few enough that the first partitions switch early, and their old replicas get space back.
+size_t AntiEntropy::FillingExchangesMax() const {
+  constexpr size_t kFillsPerExchange = 48;
+  if (!target_) return kFillingExchangesMax;
+  size_t fills = fills_;
+  for (const auto& [peer, source] : finished_) fills += source.comparisons;
+  return std::clamp(fills / kFillsPerExchange, kExchangesMax, kFillingExchangesMax);
 }
 
 void AntiEntropy::Hasten(size_t index, MonotonicTime now) {
@@ -127,9 +170,22 @@ void AntiEntropy::Hasten(size_t index, MonotonicTime now) {
 }
 
 void AntiEntropy::BeginFill(MonotonicTime now) {
-  fill_from_ = now;
   for (size_t index = 0; index < tasks_.size(); ++index) {
-    if (tasks_[index].source) Hasten(index, now);
+    if (!tasks_[index].source) continue;
+    tasks_[index].counts_from = now;
+    Hasten(index, now);
+  }
+}
+
+void AntiEntropy::BeginFill(MonotonicTime now, const std::function<bool(PeerIndex)>& is_fenced) {
+  for (size_t index = 0; fills_ > 0 && index < tasks_.size(); ++index) {
+    Task& task = tasks_[index];
+    if (!task.source || task.counts_from || !is_fenced(task.peer)) continue;
+    // An exchange may have begun at this very time, before the source's notice was read.
+    task.counts_from = task.under_way || task.levelled_at >= now ? now + Duration(1) : now;
+    // All are due at the same time, so that the sources take turns.
+    Hasten(index, filling_since_.value_or(now));
+    FinishFirst(task.partition);
   }
 }
 
@@ -220,11 +276,9 @@ AntiEntropy::Mended AntiEntropy::IsMended(uint32_t partition) const {
   return mended;
 }
 
-bool AntiEntropy::Filled() const { return fill_from_ && filled() == fills_; }
-
 size_t AntiEntropy::filled() const {
   return static_cast<size_t>(std::ranges::count_if(
-      tasks_, [&](const Task& task) { return task.source && IsFilled(task); }));
+      tasks_, [&](const Task& task) { return task.source && task.is_filled(); }));
 }
 
 void AntiEntropy::Pulled(size_t task, size_t records, size_t bytes) {
@@ -237,7 +291,7 @@ NodeFilling AntiEntropy::Filling(const Peers& peers) const {
   NodeFilling filling;
   if (fills_ == 0 || !filling_since_) return filling;
   filling.since = filling_since_;
-  std::map<PeerIndex, FillSource> sources;
+  std::map<PeerIndex, FillSource> sources = finished_;
   // By partition and n: whether one of its sources has given all that it had; the others are asked
   // for what is missing then.
   std::map<std::pair<uint32_t, ReplicaCount>, bool> copied_from_one;
@@ -248,16 +302,18 @@ NodeFilling AntiEntropy::Filling(const Peers& peers) const {
     if (!task.source) continue;
     const bool is_copied = task.levelled_at && *task.levelled_at >= *filling_since_;
     FillSource& source = sources[task.peer];
-    source.from = peers.IdOf(task.peer);
     ++source.comparisons;
     source.copied += is_copied ? 1 : 0;
-    source.checked += IsFilled(task) ? 1 : 0;
+    source.checked += task.is_filled() ? 1 : 0;
     source.records += task.records;
     source.bytes += task.bytes;
     copied_from_one[{task.partition, task.n}] |= is_copied;
-    checked.try_emplace(task.partition, true).first->second &= IsFilled(task);
+    checked.try_emplace(task.partition, true).first->second &= task.is_filled();
   }
-  for (const auto& [peer, source] : sources) filling.sources.push_back(source);
+  for (auto& [peer, source] : sources) {
+    source.from = peers.IdOf(peer);
+    filling.sources.push_back(source);
+  }
   for (const auto& [which, is_copied] : copied_from_one) {
     copied.try_emplace(which.first, true).first->second &= is_copied;
   }
@@ -268,9 +324,9 @@ NodeFilling AntiEntropy::Filling(const Peers& peers) const {
   for (const auto& [partition, is_copied] : copied) {
     if (!is_copied) filling.missing.push_back(partition);
   }
-  filling.partitions = copied.size();
-  filling.copied = count(copied);
-  filling.checked = count(checked);
+  filling.partitions = finished_partitions_ + copied.size();
+  filling.copied = finished_partitions_ + count(copied);
+  filling.checked = finished_partitions_ + count(checked);
   return filling;
 }
 
@@ -281,9 +337,20 @@ void AntiEntropy::Postpone(size_t index, MonotonicTime due) {
 }
 
 bool AntiEntropy::IsBeingFilled(const Task& task) const {
-  return task.source && std::ranges::any_of(
-                            TasksOf(task.partition, task.n),
-                            [&](const Task& other) { return other.under_way && !IsFilled(other); });
+  return task.source &&
+         std::ranges::any_of(TasksOf(task.partition, task.n), [&](const Task& other) {
+           return other.under_way && !other.is_filled();
+         });
+}
+
+// A copy from that source would not count, and a source that hangs would occupy all exchanges.
+bool AntiEntropy::AwaitsFence(const Task& task, MonotonicTime now) const {
+  if (!target_ || !task.source || task.relays || task.counts_from || !IsMended(task)) return false;
+  // A gap in an outbox can delay all fences for days, and a lost replica must not wait for that.
+  constexpr std::chrono::seconds kFenceWaitMax{10};
+  const auto is_fenced = [](const Task& other) { return other.counts_from.has_value(); };
+  return now < *filling_since_ + kFenceWaitMax ||
+         std::ranges::any_of(TasksOf(task.partition, task.n), is_fenced);
 }
 
 void AntiEntropy::TreeBuilt(MonotonicTime now, uint32_t partition) {
@@ -299,7 +366,7 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   // Not when it was found to be needed, which may be before the node knows the time.
   if (fills_ > 0 && !filling_since_) filling_since_ = now;
-  const size_t usual_max = fills_ > 0 ? kFillingExchangesMax : kExchangesMax;
+  const size_t usual_max = fills_ > 0 ? FillingExchangesMax() : kExchangesMax;
   const bool catches_up =
       std::ranges::any_of(catching_up_, [](const auto& since) { return since.has_value(); });
   const size_t under_way_max = catches_up ? kCatchUpExchangesMax : usual_max;
@@ -311,7 +378,8 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
       Postpone(index, now + (soon ? kPause : PeriodOf(task)));
     } else if (task.far && !IsNeeded(task) && ring::HasRegion(paused_, *task.far)) {
       Postpone(index, now + kPause * 8);
-    } else if ((awaits_hints_ && MayWait(task)) ||
+    } else if ((awaits_hints_ && MayWait(task)) || AwaitsFence(task, now) ||
+               (task.source && now < fills_resume_at_) ||
                (!task.source && IsMended(task) &&
                 context.hints.MayHold(context.peers.IdOf(task.peer)))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
@@ -333,6 +401,9 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   Task& task = tasks_[index];
   --under_way_;
   task.under_way = false;
+  // Every attempt would download records that cannot be stored.
+  constexpr std::chrono::seconds kFullDiskPause{10};
+  if (exchange.has_met_full_disk()) fills_resume_at_ = context.now.monotonic + kFullDiskPause;
   // Whoever waits to be filled tries on, whether it compares otherwise or not.
   const Duration period = IsNeeded(task) ? kPause * 8 : PeriodOf(task);
   Duration pause = period;
@@ -380,10 +451,11 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   if (again) pause = {};
   if (!again && !IsNeeded(task) && (!enabled() || !task.begins)) {
     task.due = MonotonicTime::max();
-    return;
+  } else {
+    task.due = context.now.monotonic + pause;
+    queue_.insert(PlaceOf(index));
   }
-  task.due = context.now.monotonic + pause;
-  queue_.insert(PlaceOf(index));
+  if (target_ && task.source && (is_level || exchange.is_verified())) FinishFirst(task.partition);
 }
 
 void AntiEntropy::FoundEqual(MonotonicTime at, uint32_t partition, ReplicaCount n, PeerIndex peer) {

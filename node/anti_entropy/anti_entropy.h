@@ -13,6 +13,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -47,7 +48,9 @@ class AntiEntropy {
     // another one for each, so that all former owners give their part.
     uint32_t turn = 0;
     std::optional<MonotonicTime> levelled_at;  // since when all that the peer had then is here
-    uint64_t records = 0;                      // that came from the peer, as a source
+    // Of a source: what it holds from then on is all that was not also written here.
+    std::optional<MonotonicTime> counts_from;
+    uint64_t records = 0;  // that came from the peer, as a source
     uint64_t bytes = 0;
     // When both last said that they hold the same.
     std::optional<MonotonicTime> equal_at;
@@ -57,6 +60,8 @@ class AntiEntropy {
     bool again = false;  // at once when this exchange has ended
     bool asked = false;  // somebody started it, and waits until it is found equal
     MonotonicTime due;
+
+    bool is_filled() const { return !source || (counts_from && levelled_at >= counts_from); }
   };
 
   // `period` zero: only what has to be copied, and what somebody starts.
@@ -68,8 +73,8 @@ class AntiEntropy {
               const std::vector<ReplicaCount>& counts);
   // From now on whatever is written comes here too: what was copied before is looked at again.
   void BeginFill(MonotonicTime now);
-  // Since then, all that its sources had has come.
-  bool Filled() const;
+  // The same for some sources. It lasts for as long as the newest layout is the same.
+  void BeginFill(MonotonicTime now, const std::function<bool(PeerIndex)>& is_fenced);
   // Of how many exchanges with sources, and how many of them are done.
   size_t fills() const { return fills_; }
   size_t filled() const;
@@ -104,7 +109,7 @@ class AntiEntropy {
   // Whether this node is a new replica of such keys, and has not copied them from any source yet.
   bool IsFilling(uint32_t partition, ReplicaCount n) const;
   // What the peer has must come here, whether owners are compared otherwise or not.
-  bool IsNeeded(const Task& task) const { return !IsFilled(task) || !IsMended(task); }
+  bool IsNeeded(const Task& task) const { return !task.is_filled() || !IsMended(task); }
   // While hints are arriving (node/hinted_handoff/hint_notices.h), this node begins and answers no
   // comparison that may wait. Transfers, the repair of damage and a region's catch-up may not.
   void AwaitHints(bool awaits) { awaits_hints_ = awaits; }
@@ -143,6 +148,7 @@ class AntiEntropy {
   bool enabled() const { return period_ > Duration{}; }
 
   const std::vector<Task>& tasks() const { return tasks_; }
+  std::span<const Task> TasksOf(uint32_t partition, ReplicaCount n) const;
 
  private:
   static constexpr size_t kExchangesMax = 4;
@@ -158,7 +164,6 @@ class AntiEntropy {
   // owner.
   static std::vector<Task> TasksOf(const Topology& topology, const Peers& peers, uint32_t partition,
                                    ReplicaCount n);
-  std::span<const Task> TasksOf(uint32_t partition, ReplicaCount n) const;
   Duration PeriodOf(const Task& task) const { return task.far ? kFarPeriods * period_ : period_; }
   // The task's exchange begins now, or again when the one under way has ended.
   void Hasten(size_t index, MonotonicTime now);
@@ -173,9 +178,12 @@ class AntiEntropy {
   // Somebody brings us what we lack of the task's partition: whoever else had it too is asked later
   // for what is missing then.
   bool IsBeingFilled(const Task& task) const;
-  bool IsFilled(const Task& task) const {
-    return !task.source || (fill_from_ && task.levelled_at && *task.levelled_at >= *fill_from_);
-  }
+  bool AwaitsFence(const Task& task, MonotonicTime now) const;
+  // Lets the rest of a partition whose copy has begun go before others, so that it can switch.
+  void FinishFirst(uint32_t partition);
+  size_t FillingExchangesMax() const;
+  // Adds the sources among these tasks that are no sources any more to `finished_`.
+  void NoteFinishedFills(std::span<const Task> before);
   bool Mends(const Task& task) const {
     return (!task.far || ring::HasRegion(mends_from_, *task.far)) &&
            mending_.contains(task.partition);
@@ -198,7 +206,11 @@ class AntiEntropy {
   size_t asked_ = 0;
   size_t fills_ = 0;
   bool awaits_hints_ = false;
-  std::optional<MonotonicTime> fill_from_;
+  MonotonicTime fills_resume_at_;
+  std::optional<uint64_t> target_;  // the newest version, if partitions move one at a time
+  // What this fill has copied of the partitions that have switched since.
+  std::map<PeerIndex, FillSource> finished_;
+  size_t finished_partitions_ = 0;
   std::map<uint32_t, MonotonicTime> mending_;  // by partition: since when
   std::map<uint32_t, MonotonicTime> copying_;  // likewise
   std::optional<MonotonicTime> filling_since_;

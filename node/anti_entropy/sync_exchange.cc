@@ -90,7 +90,8 @@ Progress SyncExchange::OnStore(OpContext& context, storage::StoreResult result) 
                                                 .leaf = node.leaf,
                                                 .question = questions_,
                                                 .filter_part = narrowing_ ? *narrowing_->Next() : 0,
-                                                .may_wait = setting_.may_wait && questions_ == 1});
+                                                .may_wait = setting_.may_wait && questions_ == 1,
+                                                .epoch = context.ring_epoch});
   return progress();
 }
 
@@ -164,7 +165,8 @@ void SyncExchange::EndIfComplete(OpContext& context) {
     trees_.BeginRecheckOfRepaired();
     return ContinueComparing(context);
   }
-  is_verified_ = !trees_.has_lasting_difference() && !peer_is_filling_ && !setting_.catches_up;
+  is_verified_ = !trees_.has_lasting_difference() && !peer_is_filling_ && !setting_.catches_up &&
+                 !has_skipped_push_;
   End(any_row_ ? Outcome::kLevelled : is_verified_ ? Outcome::kEqual : Outcome::kFruitless);
   if (!is_verified_) return;
   const auto took = std::chrono::ceil<std::chrono::milliseconds>(context.now.monotonic - began_at_);
@@ -200,6 +202,10 @@ void SyncExchange::OnPageRead(OpContext& context, SyncPage::Findings findings) {
   for (SyncRow::Difference& row : findings.differences) {
     if (row.need == SyncRow::Need::kPull && setting_.catches_up) continue;
     any_row_ = true;
+    if (setting_.only_pulls && row.need != SyncRow::Need::kPull) {
+      has_skipped_push_ = true;
+      if (std::exchange(row.need, SyncRow::Need::kPull) == SyncRow::Need::kPush) continue;
+    }
     if (row.need != SyncRow::Need::kPush || !peer_is_filling_) rows_.push_back(std::move(row));
   }
   // A short range says too little about the next one.
@@ -219,7 +225,8 @@ void SyncExchange::OnPageRead(OpContext& context, SyncPage::Findings findings) {
 
 void SyncExchange::OnPageEnded(OpContext& context, const SyncPage& page, bool levelled) {
   --pages_under_way_;
-  if (!page.is_compared()) return End(Outcome::kFailed);
+  has_met_full_disk_ |= page.has_met_full_disk();
+  if (!page.is_compared() || has_met_full_disk_) return End(Outcome::kFailed);
   any_row_ = any_row_ || page.records() > 0;
   row_failed_ = row_failed_ || !levelled;
   EndIfComplete(context);

@@ -53,6 +53,8 @@ class SyncExchange final : public Errand {
     bool is_far = false;                            // the peer is in another region
     bool is_needed = false;                         // something here waits for the peer's records
     bool may_wait = false;                          // as AntiEntropy::MayWait
+    // This is a new replica's copy. It must end even if the peer is full, and stores nothing.
+    bool only_pulls = false;
     bool was_unequal = false;      // the roots differed last time, so clients may be writing
     bool keeps_differing = false;  // several exchanges in a row have not verified the replicas
     std::optional<uint64_t> partition_bytes = {};  // here; nullopt: not counted yet
@@ -89,6 +91,7 @@ class SyncExchange final : public Errand {
   const Setting& setting() const { return setting_; }
   MonotonicTime began_at() const { return began_at_; }
   bool has_found_difference() const { return any_row_; }
+  bool has_met_full_disk() const { return has_met_full_disk_; }  // here
   bool had_equal_roots() const { return had_equal_roots_; }
   // Both replicas have all that either had at the beginning, and each leaf that differed was being
   // written or has been repaired. Under constant writes, replicas never get closer than that.
@@ -162,6 +165,8 @@ class SyncExchange final : public Errand {
   bool is_verified_ = false;
   bool any_row_ = false;
   bool row_failed_ = false;
+  bool has_skipped_push_ = false;
+  bool has_met_full_disk_ = false;
   bool has_rechecked_repairs_ = false;
 };
 

@@ -23,6 +23,7 @@ void SyncPage::Begin(OpContext& context) {
   answer_by_ = context.now.monotonic + kAnswerMax;
   wire::SegmentRequest request = segment_.Request(id());
   request.records = mode_ != Mode::kDigests;
+  request.epoch = context.ring_epoch;
   context.Send(peer_, std::move(request));
 }
 
@@ -113,6 +114,7 @@ void SyncPage::TakeMissing(OpContext& context, wire::SegmentRow* row, Findings* 
 Progress SyncPage::OnStore(OpContext& context, storage::StoreResult result) {
   if (step_ == Step::kScanning) return Compare(context, std::move(result));
   failed_ = failed_ || !result.record;
+  has_met_full_disk_ |= !result.record && result.record.error().reason == Reason::kDiskFull;
   if (--left_ > 0) return Progress::kUnderWay;
   return failed_ ? Progress::kFailed : Progress::kDone;
 }

@@ -62,6 +62,7 @@ class SyncPage final : public Errand {
 
   uint64_t exchange() const { return exchange_; }
   const Segment& segment() const { return segment_; }
+  bool has_met_full_disk() const { return has_met_full_disk_; }
   bool is_compared() const { return step_ == Step::kJoining; }
   size_t records() const { return records_; }  // that it joins
   size_t bytes() const { return bytes_; }      // of their keys and records
@@ -93,6 +94,7 @@ class SyncPage final : public Errand {
   size_t bytes_ = 0;
   size_t left_ = 0;  // of them, not known to be durable yet
   bool failed_ = false;
+  bool has_met_full_disk_ = false;
 };
 
 }  // namespace eddy::node

@@ -9,9 +9,12 @@ void SyncRow::Begin(OpContext& context) {
   step_ = Step::kAsking;
   give_up_at_ = context.now.monotonic + kRowMax;
   if (row_.need == Need::kPush) return ReadOurs(context);
-  context.Send(peer_,
-               wire::ReadRequest{
-                   .op = id(), .key = row_.key, .have = {}, .budget = kRowMax, .as_owner = true});
+  context.Send(peer_, wire::ReadRequest{.op = id(),
+                                        .key = row_.key,
+                                        .have = {},
+                                        .budget = kRowMax,
+                                        .as_owner = true,
+                                        .epoch = context.ring_epoch});
 }
 
 Progress SyncRow::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) {

@@ -70,6 +70,7 @@ void Syncing::StartExchanges(OpContext& context) {
                               .is_far = of.far.has_value(),
                               .is_needed = anti_entropy_.IsNeeded(of),
                               .may_wait = anti_entropy_.MayWait(of),
+                              .only_pulls = !of.is_filled() && !anti_entropy_.CatchesUp(of),
                               .was_unequal = of.was_unequal,
                               .keeps_differing = of.misses > 1,
                               .partition_bytes = scrubber_.BytesOf(of.partition)});

@@ -166,7 +166,8 @@ class Handover::Check final : public Errand {
 
 void Handover::Start(OpContext& context) {
   Errands& errands = setting_.errands;
-  if (!setting_.topology.settled() || errands.full()) return;
+  const Topology& topology = setting_.topology;
+  if ((!topology.settled() && !topology.moves_by_partition()) || errands.full()) return;
   StartCheck(context);
   while (!errands.full() && StartRow(context)) {
   }
@@ -179,17 +180,23 @@ void Handover::Start(OpContext& context) {
 }
 
 void Handover::Follow(const std::vector<ReplicaCount>& counts) {
+  const Topology& topology = setting_.topology;
+  // Steps come too often to look through all partitions after each one.
+  const bool is_step = topology.moves_by_partition() && !topology.settled() && counts == counts_;
   counts_ = counts;
-  foreign_.assign(ring::PartitionCount(partition_bits_), false);
-  todo_.clear();
+  foreign_.resize(ring::PartitionCount(partition_bits_));
+  if (reading_) todo_.insert(*reading_);
   for (uint32_t partition = 0; partition < foreign_.size(); ++partition) {
-    for (const ReplicaCount n : counts) {
-      const auto owners = setting_.topology.Owners(ring::PartitionId{partition}, n);
-      if (std::ranges::find(owners, kSelf) != owners.end()) continue;
-      foreign_[partition] = true;
+    std::vector<ReplicaCount> foreign = counts;
+    std::erase_if(foreign, [&](ReplicaCount n) {
+      return std::ranges::count(topology.Owners({partition}, n), kSelf) > 0;
+    });
+    if (foreign.empty()) {
+      todo_.erase(partition);
+    } else if (!is_step || foreign != foreign_[partition]) {
       todo_.insert(partition);
-      break;
     }
+    foreign_[partition] = std::move(foreign);
   }
   reading_.reset();
   scanning_ = false;
@@ -278,6 +285,20 @@ void Handover::OnScanned(OpContext& context, storage::StoreResult result) {
   unchecked_ = !page_.empty();
 }
 
+std::vector<PeerIndex> Handover::ReceiversOf(const Peers& peers, uint32_t partition,
+                                             ReplicaCount n) const {
+  const Topology& topology = setting_.topology;
+  std::vector<PeerIndex> owners = topology.Owners({partition}, n);
+  if (std::ranges::count(owners, kSelf) > 0) return {};
+  const auto is_absent = [&](PeerIndex owner) { return !peers.Reachable(owner); };
+  const auto absent = static_cast<size_t>(std::ranges::count_if(owners, is_absent));
+  if (absent > 0 && topology.moves_by_partition() &&
+      2 * absent < topology.Readers({partition}, n).size()) {
+    std::erase_if(owners, is_absent);
+  }
+  return owners;
+}
+
 void Handover::StartCheck(OpContext& context) {
   if (!std::exchange(unchecked_, false)) return;
   // All that a page holds has mostly as many replicas as its first record that is not ours.
@@ -287,9 +308,8 @@ void Handover::StartCheck(OpContext& context) {
     const auto key = storage::DecodeKey(row.key);
     if (!key) continue;
     n = setting_.buckets.Find(key->bucket).replicas();
-    owners_ = setting_.topology.Owners(ring::PartitionId{*reading_}, n);
-    if (std::ranges::find(owners_, kSelf) == owners_.end()) break;
-    owners_.clear();
+    owners_ = ReceiversOf(context.peers, *reading_, n);
+    if (!owners_.empty()) break;
   }
   const bool all_reachable =
       std::ranges::all_of(owners_, [&](PeerIndex owner) { return context.peers.Reachable(owner); });
@@ -322,20 +342,16 @@ bool Handover::OnOwnersPage(OpContext& context, PeerIndex from, const wire::Segm
 }
 
 bool Handover::StartRow(OpContext& context) {
-  const Topology& topology = setting_.topology;
   if (unchecked_ || !asked_.empty()) return false;
   while (!page_.empty() && in_flight_ < kRowsMax) {
     Row& row = page_.front();
     const auto key = storage::DecodeKey(row.key);
-    std::vector<PeerIndex> owners;
-    if (key) {
-      owners = topology.Owners(topology.newest().PartitionOf(ring::Token{key->token}),
-                               setting_.buckets.Find(key->bucket).replicas());
-    }
-    if (!key || std::ranges::find(owners, kSelf) != owners.end()) {
+    const ReplicaCount n = key ? setting_.buckets.Find(key->bucket).replicas() : ReplicaCount();
+    if (!key || std::ranges::count(foreign_[*reading_], n) == 0) {
       page_.pop_front();
       continue;
     }
+    std::vector<PeerIndex> owners = ReceiversOf(context.peers, *reading_, n);
     if (!context.budget.Take(context.now.monotonic, row.key.size() + row.record.size())) break;
     const bool held = row.holders > 0 && row.holders == owners.size() && owners == owners_;
     HandoverRow::Setting setting{.key = std::move(row.key),

@@ -2,9 +2,11 @@
 // (Dynamo, section 4.9): records of partitions that the layout has taken away, and hints for a node
 // that has left or does not own their key any more. A record goes only when every owner of its key
 // has said, durably, that it holds all of it; so a crash of either side at any moment repeats work
-// and loses nothing. The rows are in the store; what is here is only where to look.
+// and loses nothing. Only a former replica does without an absent minority, because the new
+// replicas have copied from it already. The rows are in the store; what is here is only where to
+// look.
 //
-//   nothing moves ── scan a page of a partition that is not ours ── ask its owners for it
+//   at its release ─ scan a page of a partition that is not ours ── ask its owners for it
 //        ▲                    ▲                                       │
 //        │                    ├── the page is through ◀── remove it ◀─┼ a row that all hold as is
 //        │                    │                               ▲       └ each other: ask its owners
@@ -93,7 +95,7 @@ class Handover final : public Activity {
   void Follow(const std::vector<ReplicaCount>& counts);
   // Whether the partition is not ours for some number of replicas.
   bool MayBeForeign(uint32_t partition) const {
-    return partition < foreign_.size() && foreign_[partition];
+    return partition < foreign_.size() && !foreign_[partition].empty();
   }
   // A record of such a partition was written here that is not ours.
   void NoteForeign(uint32_t partition);
@@ -102,7 +104,7 @@ class Handover final : public Activity {
   WrittenTo NoteWrite(const std::string& key);
   void NoteWritten(WrittenTo to);
 
-  // The verb of the next scan; nullopt: nothing now. Requires that nothing moves.
+  // The verb of the next scan; nullopt: nothing now.
   std::optional<storage::StoreVerb> NextScan(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult result);
 
@@ -115,8 +117,8 @@ class Handover final : public Activity {
 
   // Partitions that may hold something of that, still to be looked through.
   size_t left() const { return todo_.size() + (reading_ ? 1 : 0); }
-  // Records are being removed that might be ours again.
-  bool removing() const { return rows_ > 0; }
+  // An earlier topology is removing records, which might be ours again.
+  bool removing() const { return rows_ > in_flight_; }
   // Nothing is held any more that others should hold.
   bool done() const { return todo_.empty() && !reading_ && rows_ == 0; }
   // Likewise in one partition. Rows that an earlier topology has left under way may be of any.
@@ -124,7 +126,7 @@ class Handover final : public Activity {
     return !todo_.contains(partition) && reading_ != partition && rows_ <= in_flight_;
   }
   // The node stops, and all errands with it.
-  void Stop() { rows_ = 0; }
+  void Stop() { rows_ = in_flight_ = 0; }
 
  private:
   class OwnRow;
@@ -144,6 +146,8 @@ class Handover final : public Activity {
     size_t holders = 0;  // owners that have said that they hold just this
   };
 
+  // The owners that must hold such a record before it goes. Empty if this node is one.
+  std::vector<PeerIndex> ReceiversOf(const Peers& peers, uint32_t partition, ReplicaCount n) const;
   // Asks the owners of the page that was scanned, if that is to be done.
   void StartCheck(OpContext& context);
   bool StartRow(OpContext& context);
@@ -154,9 +158,10 @@ class Handover final : public Activity {
   const Setting setting_;
   const unsigned partition_bits_;
   std::vector<ReplicaCount> counts_;
-  size_t rows_ = 0;            // under way, of whatever topology
-  std::vector<bool> foreign_;  // by partition: not ours for some number of replicas
-  std::set<uint32_t> todo_;    // partitions to be looked at
+  size_t rows_ = 0;  // under way, of whatever topology
+  // By partition: the numbers of replicas for which it is not ours.
+  std::vector<std::vector<ReplicaCount>> foreign_;
+  std::set<uint32_t> todo_;  // partitions to be looked at
   // The one that is, until all that was found in it has gone or failed. Whatever comes to it
   // meanwhile puts it down to be looked at again.
   std::optional<uint32_t> reading_;

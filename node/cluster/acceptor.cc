@@ -1,7 +1,10 @@
 #include "node/cluster/acceptor.h"
 
+#include <utility>
+
 #include "base/bytes.h"
 #include "node/cluster/settings.h"
+#include "ring/partition_table.h"
 
 namespace eddy::cluster {
 
@@ -21,14 +24,24 @@ wire::Ballot ReadBallot(ByteReader* reader) {
   return ballot;
 }
 
+Result<ring::Layout> LayoutOfDecision(std::string_view value) {
+  if (!ring::Target::IsMeantBy(value)) return ring::Layout::Decode(value);
+  auto target = ring::Target::Decode(value);
+  if (!target) return std::unexpected(target.error());
+  return std::move(target->layout);
+}
+
 bool CanFollow(const std::string& value, const Decided& decided) {
   if (Settings::AreMeantBy(value)) {
     const auto settings = Settings::Decode(value);
     return settings && settings->version() == decided.settings + 1 &&
            settings->replicas_since() <= decided.newest.version() + 1;
   }
+  if (ring::PartitionSteps::AreMeantBy(value)) {
+    return decided.steps && ring::PartitionSteps::Decode(value);
+  }
   const ring::Layout& newest = decided.newest;
-  const auto layout = ring::Layout::Decode(value);
+  const auto layout = LayoutOfDecision(value);
   return layout && layout->version() == newest.version() + 1 &&
          layout->origin() == newest.origin() && layout->partition_bits() == newest.partition_bits();
 }

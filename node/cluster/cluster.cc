@@ -1,6 +1,7 @@
 #include "node/cluster/cluster.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
@@ -138,6 +139,7 @@ void Cluster::BeginStop(Now now) {
 void Cluster::Follow(const Report& report) {
   if (report == report_) return;
   report_ = report;
+  membership_.Offer(report.decision, report.steps);
   membership_.Reached(report.progress);
   WriteRows();
 }
@@ -150,8 +152,8 @@ void Cluster::GoWhenEmptied(Now now) {
   if (!newest.Find(id())->leaving && std::exchange(has_asked_to_go_, false)) {
     membership_.Withdraw(go);
   }
-  const bool may_go = layouts()->live().size() == 1 && newest.version() == report_.emptied_by &&
-                      newest.Find(id())->leaving;
+  const bool may_go = (layouts()->live().size() == 1 || layouts()->table() != nullptr) &&
+                      newest.version() == report_.emptied_by && newest.Find(id())->leaving;
   // A new weight keeps this node, and had to wait for the end of the handover.
   const auto keeps_it = [this](const auto& each) {
     const std::optional<ring::LayoutChange>& change = each.second.change;
@@ -351,11 +353,18 @@ void Cluster::WriteRows() {
 void Cluster::Publish() {
   if (layouts_published_ != layout_changes() || views_ == 0) UpdateFormat();
   const std::string_view awaits = membership_.IsMember() ? "" : membership_.Awaits();
-  if (layouts_published_ == layout_changes() && gossip_published_ == gossiper_.changes() &&
-      awaits_published_ == awaits && format_published_ == format_.value() &&
-      doubt_published_ == clock().is_uncertain()) {
+  // Only moves depend on these, so that other changes of the settings need no view.
+  std::pair<ring::Epoch, uint64_t> moves;
+  if (layouts() != nullptr && layouts()->table() != nullptr) {
+    moves = {membership_.stored_epoch(),
+             layouts()->live().size() > 1 ? membership_.next_decision() : 0};
+  }
+  if (moves_published_ == moves && layouts_published_ == layout_changes() &&
+      gossip_published_ == gossiper_.changes() && awaits_published_ == awaits &&
+      format_published_ == format_.value() && doubt_published_ == clock().is_uncertain()) {
     return;
   }
+  moves_published_ = moves;
   layouts_published_ = layout_changes();
   gossip_published_ = gossiper_.changes();
   awaits_published_ = awaits;
@@ -367,6 +376,7 @@ void Cluster::Publish() {
 View Cluster::View() const {
   cluster::View view{.layouts = {}, .member = membership_.IsMember(), .awaits = awaits_published_};
   if (layouts() != nullptr) view.layouts = *layouts();
+  std::tie(view.stored_epoch, view.next_decision) = moves_published_;
   view.common_format = format_.value();
   view.doubts_time = clock().is_uncertain();
   if (swim() == nullptr) return view;

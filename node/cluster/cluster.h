@@ -141,6 +141,8 @@ class Cluster {
     return membership_.Order(now.monotonic, std::move(order));
   }
   Status MayMoveData() const { return membership_.MayMoveData(); }
+  bool MayChangeMembers() const { return membership_.MayChangeMembers(); }
+  bool MovesByPartition() const { return membership_.MovesByPartition(); }
   bool MayCancelMove() const { return membership_.MayCancelMove(); }
   bool OwesLayout() const { return membership_.OwesLayout(); }
   // Nodes that have asked to join and were not let in by themselves, each of another name.
@@ -199,8 +201,9 @@ class Cluster {
 
   // Of the present view.
   uint64_t views_ = 0;
-  uint64_t layouts_published_ = 0;  // as layout_changes()
-  uint64_t gossip_published_ = 0;   // as Gossiper::changes
+  uint64_t layouts_published_ = 0;                    // as layout_changes()
+  uint64_t gossip_published_ = 0;                     // as Gossiper::changes
+  std::pair<ring::Epoch, uint64_t> moves_published_;  // the stored epoch and the next decision
   std::string awaits_published_;
   uint32_t format_published_ = 0;
   bool doubt_published_ = false;

@@ -1,10 +1,12 @@
-// The decisions of a cluster, one after the other: each makes the next layout or the next settings
-// (node/cluster/settings.h). How many there were numbers the next one, and the members of the
-// newest layout vote on it. So a member must never know a layout without the settings that were
-// decided before it, or the other way round: it would take the next decision for another one.
+// The decisions of a cluster, one after the other: each makes the next layout, the next settings
+// (node/cluster/settings.h) or the next steps of partitions (ring/partition_table.h). How many
+// there were numbers the next one, and the members of the newest layout vote on it. So a member
+// must never know a layout without the settings that were decided before it, or the other way
+// round: it would take the next decision for another one.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 
 #include "base/ids.h"
@@ -16,12 +18,14 @@ namespace eddy::cluster {
 struct Decided {
   const ring::Layout& newest;
   uint64_t settings = 0;  // the version of the newest ones
+  // As ring::PartitionTable::steps; nullopt: the history has no table.
+  std::optional<uint64_t> steps = {};
   // As ring::LayoutHistory::IsFull: no other layout can follow yet.
   bool full = false;
   // Every member is known to be of a version that counts votes by machine.
   bool all_count_machines = false;
 
-  uint64_t next() const { return newest.version() + settings + 1; }
+  uint64_t next() const { return newest.version() + settings + steps.value_or(0) + 1; }
 
   // Whether these members of the newest layout can make the next decision: a majority of the
   // machines, by regions. Older versions take a majority of the members, and where machines have

@@ -37,6 +37,7 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     log_told_ = identity.layout_log;
   }
   if (history_) reached_ = history_->ProgressOf(self_.id);
+  if (history_) stored_epoch_ = history_->epoch();
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
     orders_.push_back({.kind = Kind::kJoin, .id = self_.id, .member = self_});
@@ -159,7 +160,9 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   for (const LayoutChange& change : changes) {
     note.changes.push_back(Describe(history_->newest(), change) + ", without a vote");
   }
-  if (Status added = history_->Add(plan->layout); !added) return added;
+  const Status added = MovesByPartition() ? history_->Add(ring::Target{.layout = plan->layout})
+                                          : history_->Add(plan->layout);
+  if (!added) return added;
   if (!orderer.by.empty()) AddNote(std::move(note));
   voting_.Stop();
   context.counters.Add(Count::kLayoutsForced);
@@ -654,13 +657,15 @@ void Membership::Tick(Context& context) {
     }
   }
   if (context.common_format >= storage::kFormatOfManyLayouts) readers_of_many_.reset();
+  may_add_table_ =
+      options_.moves_by_partition && context.common_format >= storage::kFormatOfPartitionTables;
   if (readers_of_many_) {
     std::erase_if(*readers_of_many_, [&](NodeId id) { return !context.connected.contains(id); });
   }
   ReviewOrders(context.now.wall);
   ReviewStage(context);
   settings_.Review(now);
-  const bool wants = settings_.has_orders() || IsCancelling() ||
+  const bool wants = settings_.has_orders() || IsCancelling() || OffersSteps() ||
                      ((!Permitted().empty() || OwesLayout()) && MayPropose());
   voting_.Tick(context, decided(), wants, &random_);
 }

@@ -109,7 +109,7 @@ class Membership {
     return reversal_ && reversal_->version() > history_->newest().version();
   }
   // Whether the live layouts are those of a cancelled change that can end without the other
-  // members (docs/internals/decisions/membership.md#cancelling-a-change).
+  // members (docs/internals/decisions/partition-moves.md).
   enum class Ending : uint8_t {
     kImpossible,
     kUnconfirmed,  // a member that is cut off may have begun to read by the cancelled layout
@@ -173,6 +173,18 @@ class Membership {
   // The settings say that buckets have other numbers of replicas from the next layout on.
   bool OwesLayout() const;
 
+  // Whether the next layout moves the partitions one at a time. Requires a history.
+  bool MovesByPartition() const {
+    return history_->table() != nullptr || (may_add_table_ && history_->live().size() == 1);
+  }
+  // Whether a change of members that removes none can begin now. Likewise.
+  bool MayChangeMembers() const;
+  uint64_t next_decision() const { return history_->epoch() + settings_.now().version() + 1; }
+  ring::Epoch stored_epoch() const { return stored_epoch_; }
+  // Proposes these steps for as long as that is the number of the next decision.
+  void Offer(uint64_t decision, ring::PartitionSteps steps) {
+    offered_ = {.decision = decision, .steps = std::move(steps)};
+  }
   // This node has come so far, at least; told to the others when it is durable.
   void Reached(ring::LayoutProgress progress);
 
@@ -246,6 +258,14 @@ class Membership {
   // What is to be decided next, as far as this node has a say: settings first, for nothing has to
   // move for them. Empty: nothing.
   std::string NextDecision() const;
+  std::optional<ring::Layout> NextLayout() const;
+  bool OffersSteps() const {
+    return !offered_.steps.empty() && offered_.decision == next_decision();
+  }
+  // The value of a decision that is no settings.
+  void LearnLayout(Context& context, std::string_view chosen);
+  // As PlanCancel, for a history with a table.
+  Result<ring::Layout> PlanCancelOfLastChange() const;
   void Changed() {
     ++changes_;
     layouts_due_ = true;
@@ -323,12 +343,21 @@ class Membership {
   // The connected peers that read more than four live layouts. nullopt: all members do.
   std::optional<std::set<NodeId>> readers_of_many_ = std::set<NodeId>();
 
+  bool may_add_table_ = false;  // the common format allows it
+  struct OfferedSteps {
+    uint64_t decision = 0;
+    ring::PartitionSteps steps = {};
+  };
+  OfferedSteps offered_;
+
   // What is to be durable, what is on its way there, and what waits for it.
   ring::LayoutProgress reached_;
   bool layouts_due_ = false;  // something has changed since the row was last looked at
   std::string layouts_durable_;
   std::string layouts_writing_;  // empty: none is on its way
   ring::LayoutProgress reached_writing_;
+  ring::Epoch stored_epoch_ = 0;
+  ring::Epoch writing_epoch_ = 0;
 };
 
 }  // namespace eddy::cluster

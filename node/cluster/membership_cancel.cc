@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/cluster/log_entries.h"
 #include "node/cluster/membership.h"
 
 namespace eddy::cluster {
@@ -44,6 +45,7 @@ Result<ring::Layout> Membership::PlanCancel() const {
         "nothing was changed: no change is in progress; 'eddyctl cluster clear' discards staged "
         "changes, and 'eddyctl cluster set-weight' keeps a node that is about to leave");
   }
+  if (history_->table() != nullptr && !OwesLayout()) return PlanCancelOfLastChange();
   if (history_->live().size() > 2) {
     return Fail(Code::kConflict,
                 "nothing was changed: the change is cancelled already, or a member was removed "
@@ -55,6 +57,27 @@ Result<ring::Layout> Membership::PlanCancel() const {
                 "cluster wait' waits for its end");
   }
   return ring::ReversalOf(history_->oldest(), history_->newest());
+}
+
+Result<ring::Layout> Membership::PlanCancelOfLastChange() const {
+  const ring::Layout& newest = history_->newest();
+  const ring::Layout* const earlier = history_->Find(newest.version() - 2);
+  const auto cancels = [&](const LayoutNote& note) {
+    return note.version == newest.version() &&
+           std::ranges::count(note.changes, kCancellationEntry) > 0;
+  };
+  if (settings_.now().replicas_since() == newest.version()) {
+    return Fail(Code::kConflict,
+                "nothing was changed: the change of n or regions is cancelled already; 'eddyctl "
+                "cluster wait' waits for its end");
+  }
+  if (std::ranges::any_of(log_.notes(), cancels) ||
+      (earlier != nullptr && ring::HaveSameReplicas(*earlier, newest))) {
+    return Fail(Code::kConflict,
+                "nothing was changed: the change is cancelled already; 'eddyctl cluster wait' "
+                "waits for its end");
+  }
+  return ring::ReversalOf(*history_->Find(newest.version() - 1), newest);
 }
 
 Status Membership::Cancel(Context& context, const Orderer& orderer) {
@@ -118,7 +141,9 @@ void Membership::WithdrawUntil(WallTime until) {
 }
 
 Membership::Ending Membership::CancelledChangeEnding() const {
-  if (!IsMember() || history_->live().size() == 1) return Ending::kImpossible;
+  if (!IsMember() || history_->live().size() == 1 || history_->table() != nullptr) {
+    return Ending::kImpossible;
+  }
   const ring::Layout& first = history_->oldest();
   const ring::Layout& last = history_->newest();
   const Settings& settings = settings_.now();

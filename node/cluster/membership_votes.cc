@@ -102,9 +102,13 @@ std::set<NodeId> Membership::WhoMayRefuse(std::span<const LayoutChange> changes)
   return doubted;
 }
 
-// One change at a time, but that what is lost for ever need not be waited for.
+bool Membership::MayChangeMembers() const {
+  return history_->table() != nullptr && !history_->IsHalfFull() ? !OwesLayout() : !DataMoves();
+}
+
 bool Membership::MayPropose() const {
   if (history_->live().size() == 1) return true;
+  if (history_->table() != nullptr && !history_->IsHalfFull()) return true;
   if (history_->live().size() == 2 && OwesLayout() && settings_.now().replicas_from() != 0) {
     return true;
   }
@@ -118,6 +122,7 @@ bool Membership::MayPropose() const {
 Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
+          .steps = history_->table() != nullptr ? std::optional(history_->steps()) : std::nullopt,
           .full = history_->IsFull(),
           .all_count_machines = AllAreAmong(machine_counters_)};
 }
@@ -149,9 +154,20 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
     context.counters.Add(Count::kSettingsChosen);
     return TellAll(context, Detail::kWhole);
   }
-  auto chosen = ring::Layout::Decode(*value);
-  CHECK(chosen.has_value());  // the acceptors looked at it
-  if (!history_->Add(*std::move(chosen))) return;
+  if (!ring::PartitionSteps::AreMeantBy(*value)) return LearnLayout(context, *value);
+  history_->Apply(ring::PartitionSteps::Decode(*value).value());
+  context.counters.Add(Count::kPartitionStepsChosen);
+  Changed();
+  TellAll(context);
+}
+
+void Membership::LearnLayout(Context& context, std::string_view chosen) {
+  const ring::Layout before = history_->newest();
+  // The acceptors have checked it.
+  const Status added = ring::Target::IsMeantBy(chosen)
+                           ? history_->Add(ring::Target::Decode(chosen).value())
+                           : history_->Add(ring::Layout::Decode(chosen).value());
+  if (!added) return;
   context.counters.Add(Count::kLayoutsChosen);
   if (reversal_ && *reversal_ == history_->newest() && !canceller_.by.empty()) {
     LayoutNote note{.version = reversal_->version(), .at = canceller_.at, .by = canceller_.by};
@@ -162,7 +178,7 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
   Changed();
   // Writes may already need a new member, which accepts the layout only with the settings.
   for (const ring::Member& member : history_->newest().members()) {
-    const bool is_new = history_->ProgressOf(member.id).acked == 0;
+    const bool is_new = before.Find(member.id) == nullptr;
     if (is_new && settings_.now().version() > 0 && context.connected.contains(member.id))
       Tell(context, member.id, Detail::kWhole);
   }
@@ -175,17 +191,29 @@ std::string Membership::NextDecision() const {
   if (std::string settings = settings_.Next(newest, DataMoves()); !settings.empty()) {
     return settings;
   }
-  if (IsCancelling()) return reversal_->Encode();
-  if ((Permitted().empty() && !OwesLayout()) || !MayPropose()) return {};
+  std::optional<ring::Layout> layout = NextLayout();
+  if (!layout) return OffersSteps() ? offered_.steps.Encode() : std::string();
+  if (!MovesByPartition()) return layout->Encode();
+  ring::Target target{.layout = *std::move(layout)};
+  // A member proposes its own removal once it has handed over its data.
+  if (history_->newest().Find(self_.id)->leaving && target.layout.Find(self_.id) == nullptr) {
+    target.departed.insert(self_.id);
+  }
+  return target.Encode();
+}
+
+std::optional<ring::Layout> Membership::NextLayout() const {
+  if (IsCancelling()) return reversal_;
+  if ((Permitted().empty() && !OwesLayout()) || !MayPropose()) return std::nullopt;
   // The planner may have moved replicas for the change of n that is now cancelled.
   if (Permitted().empty() && settings_.now().replicas_from() != 0 &&
       history_->oldest().members() == history_->newest().members()) {
-    if (const auto reversal = ring::ReversalOf(history_->oldest(), history_->newest())) {
-      return reversal->Encode();
+    if (auto reversal = ring::ReversalOf(history_->oldest(), history_->newest())) {
+      return *std::move(reversal);
     }
   }
   auto plan = PlanOnly(Permitted());
-  return plan ? plan->layout.Encode() : std::string();
+  return plan ? std::optional(std::move(plan->layout)) : std::nullopt;
 }
 
 // --- Rows
@@ -207,6 +235,7 @@ std::optional<std::string> Membership::NextRow(Row row) {
   if (encoded == layouts_durable_) return std::nullopt;
   layouts_writing_ = encoded;
   reached_writing_ = reached_;
+  writing_epoch_ = next.epoch();
   return encoded;
 }
 
@@ -229,6 +258,7 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     }
     const bool first = layouts_durable_.empty();
     layouts_durable_ = std::move(written);
+    stored_epoch_ = writing_epoch_;
     const bool further = history_->Advance(self_.id, reached_writing_);
     if (further) Changed();
     if (further || first) TellAll(context, first ? Detail::kBrief : Detail::kProgress);

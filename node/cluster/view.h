@@ -28,6 +28,10 @@ struct View {
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
   bool member = false;
+  // The epoch of the layouts that this node has on its disk.
+  ring::Epoch stored_epoch = 0;
+  // While partitions move, the number of the next decision. The buckets are at least as new.
+  uint64_t next_decision = 0;
   // The newest disk format that may be written (node/cluster/common_format.h). Whatever the
   // previous release would not understand waits for this number.
   uint32_t common_format = 0;
@@ -47,7 +51,10 @@ struct View {
 };
 
 struct Report {
-  ring::LayoutProgress progress;
+  // What the node proposes for this View::next_decision; empty: nothing.
+  uint64_t decision = 0;
+  ring::PartitionSteps steps = {};
+  ring::LayoutProgress progress = {};  // of a history without a table
   // By the newest layout, of this version, the node is leaving and has nothing left that others
   // should hold; 0: that is not so.
   uint64_t emptied_by = 0;

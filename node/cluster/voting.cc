@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "node/cluster/settings.h"
+#include "ring/partition_table.h"
 
 namespace eddy::cluster {
 
@@ -48,7 +49,8 @@ void Voting::Answer(Context& context, NodeId from, const wire::LayoutBallot& bal
                     const Decided& decided) {
   // What a round of ours was about may have been decided meanwhile.
   if (ballot.version != decided.next()) return;
-  const bool layout = !ballot.value.empty() && !Settings::AreMeantBy(ballot.value);
+  const bool layout = !ballot.value.empty() && !Settings::AreMeantBy(ballot.value) &&
+                      !ring::PartitionSteps::AreMeantBy(ballot.value);
   if (decided.full && layout) return;
   auto vote = acceptor_.OnBallot(ballot, decided);
   if (!vote) return context.counters.Add(Count::kRefusedMalformed);

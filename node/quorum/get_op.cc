@@ -497,11 +497,11 @@ void GetOp::Ask(OpContext& context, size_t place) {
   const size_t self = PlaceOf(kSelf);
   if (self < candidates_.size() && Is(self, State::kAnswered)) have = said_;
   context.peers.NoteRead(candidates_[place], context.now.monotonic);
-  context.Send(candidates_[place],
-               wire::ReadRequest{.op = coordination_.op,
-                                 .key = coordination_.key,
-                                 .have = have,
-                                 .budget = context.Left(coordination_.deadline)});
+  context.Send(candidates_[place], wire::ReadRequest{.op = coordination_.op,
+                                                     .key = coordination_.key,
+                                                     .have = have,
+                                                     .budget = context.Left(coordination_.deadline),
+                                                     .epoch = coordination_.placement.epoch});
 }
 
 Duration GetOp::HedgeAfter(const OpContext& context) const {

@@ -371,7 +371,8 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
       .hint_for = hint_for,
       .uses_reserve = uses_reserve_,
-      .overwrites = rounds_.in_first()};
+      .overwrites = rounds_.in_first(),
+      .epoch = placement().epoch};
   notes_.AttachTo(&request);
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =

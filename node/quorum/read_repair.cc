@@ -70,7 +70,8 @@ wire::WriteRequest ReadRepair::BeginRepair(size_t place, const Coordination& rea
           .key = read.key,
           .record = encoded_,
           .durability = static_cast<uint8_t>(read.durability),
-          .overwrites = asks_what_it_held};
+          .overwrites = asks_what_it_held,
+          .epoch = read.placement.epoch};
 }
 
 void ReadRepair::EndRepair(size_t place, std::string held) {

@@ -11,6 +11,7 @@
 
 #include "base/inline_vector.h"
 #include "node/health/peers.h"
+#include "ring/epoch.h"
 #include "ring/layout.h"
 #include "ring/layout_history.h"
 
@@ -72,7 +73,11 @@ struct Placement {
   uint8_t w_zones = 0;
   bool ranks_as_eventual = false;         // its leader is that of an eventually consistent key
   std::optional<uint16_t> log_slot = {};  // the hash slot of a logged database
-  // One for each live layout, up to kLayoutsMax; the first is that of the readers.
+  // Its requests name this, so that a replica can refuse them once the partition has moved on.
+  ring::Epoch epoch = 0;
+  // When this node saw the partition's reads change their layout, as in wire::LeaderNotice::layout.
+  ring::Epoch switched_at = UINT32_MAX;
+  // One for each layout in use, up to kLayoutsMax; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind
   // the preference list, each on a machine (ring/machine.h) that has no owner and no other of them.

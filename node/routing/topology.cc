@@ -43,6 +43,7 @@ std::unexpected<Error> StoredNowhere(const BucketProperties& bucket) {
 Topology::Topology(ring::Layout alone, Peers* peers) : peers_(peers) {
   Add(alone, kOfNewest);
   CHECK(others_.empty());
+  NoteSwitches(0);
   FindRegions();
 }
 
@@ -60,6 +61,7 @@ void Topology::Add(const ring::Layout& layout, uint8_t role) {
     live.peer_of.push_back(*peer);
     if (roles_.size() <= peer->value) roles_.resize(peer->value + size_t{1});
     roles_[peer->value] |= role;
+    if (role == kOfNewest && member.leaving) roles_[peer->value] |= kLeaving;
     if (role == kOfNewest && *peer != kSelf) others_.push_back(*peer);
   }
   live_.push_back(std::move(live));
@@ -75,14 +77,62 @@ void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
     Add(layout, &layout == &history.newest() ? kOfNewest : kOfOlder);
   }
   CHECK(live_[reading_].layout.version() == reading);
+  ring_epoch_ = history.epoch();
+  moves_by_partition_ = history.table() != nullptr;
+  in_use_.clear();
+  if (moves_by_partition_ && !settled()) FollowTable(*history.table());
+  NoteSwitches(moves_by_partition_ ? ring_epoch_ : static_cast<ring::Epoch>(reading));
   FindMachines();
   FindRegions();
+  FindShownLayout(history);
   FindZones();
   // Who was sent away may not know it yet.
   for (uint16_t i = 1; i < peers_->size(); ++i) {
     const PeerIndex peer{i};
     peers_->Shun(peer, Has(peer, kOfOlder) && !IsMember(peer));
   }
+}
+
+void Topology::FollowTable(const ring::PartitionTable& table) {
+  const uint64_t oldest = live_.front().layout.version();
+  for (Live& live : live_) live.is_used = &live == &live_.back();
+  for (const ring::PartitionState& state : table.states()) {
+    const InUse used{.serving = state.serving - oldest,
+                     .former = (state.former != 0 ? state.former : state.serving) - oldest};
+    in_use_.push_back(used);
+    live_[used.serving].is_used = live_[used.former].is_used = true;
+    reading_ = std::max(reading_, used.serving);
+  }
+}
+
+void Topology::NoteSwitches(ring::Epoch at) {
+  switches_.resize(newest().partition_count());
+  for (uint32_t i = 0; i < switches_.size(); ++i) {
+    const uint64_t version = ReadBy({i}).layout.version();
+    if (switches_[i].to != version || switches_[i].at == 0) switches_[i] = {version, at};
+  }
+}
+
+void Topology::FindShownLayout(const ring::LayoutHistory& history) {
+  shown_.reset();
+  const ring::Layout& read = live_[reading_].layout;
+  const ring::Layout::Region* const own = read.FindRegion(region());
+  const ring::RegionId near =
+      own != nullptr && own->holds_data() ? region() : read.first_region().id();
+  std::map<size_t, ring::Layout> of_region;  // by place in `live_`
+  const auto near_part = [&](size_t place) {
+    const ring::Layout& whole = live_[place].layout;
+    if (whole.regions().size() == 1) return &whole;
+    if (!of_region.contains(place)) of_region.emplace(place, whole.Only(near));
+    return &std::as_const(of_region.at(place));
+  };
+  if (std::ranges::all_of(in_use_, [&](const InUse& each) { return each.serving == reading_; })) {
+    if (read.regions().size() > 1) shown_ = *near_part(reading_);
+    return;
+  }
+  std::vector<const ring::Layout*> of_partitions;
+  for (const InUse& each : in_use_) of_partitions.push_back(near_part(each.serving));
+  shown_ = ring::Layout::Blend(of_partitions, [&](NodeId id) { return history.HasDeparted(id); });
 }
 
 void Topology::FindRegions() {
@@ -100,11 +150,6 @@ void Topology::FindRegions() {
   spans_regions_ = !std::has_single_bit(regions);
   neighbours_ = others_;
   std::erase_if(neighbours_, [&](PeerIndex peer) { return RegionOf(peer) != region(); });
-  near_.reset();
-  const ring::Layout& read = live_[reading_].layout;
-  if (read.regions().size() == 1) return;
-  const ring::Layout::Region* const own = read.FindRegion(region());
-  near_ = read.Only(own != nullptr && own->holds_data() ? region() : read.first_region().id());
 }
 
 void Topology::FindMachines() {
@@ -173,7 +218,9 @@ ring::RegionMask Topology::RegionsIn(const Live& live, ReplicaCount n) const {
 
 ring::RegionMask Topology::RegionsOf(ReplicaCount n) const {
   ring::RegionMask regions = 0;
-  for (const Live& live : live_) regions |= RegionsIn(live, n);
+  for (const Live& live : live_) {
+    if (live.is_used) regions |= RegionsIn(live, n);
+  }
   return regions;
 }
 
@@ -244,7 +291,9 @@ void Topology::AddOwners(const Live& live, const List& list, std::vector<PeerInd
 
 std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCount n) const {
   std::vector<PeerIndex> owners;
-  for (const Live& live : live_) AddOwners(live, ListOf(live, region(), partition, n), &owners);
+  for (const Live& live : live_) {
+    if (Uses(partition, live)) AddOwners(live, ListOf(live, region(), partition, n), &owners);
+  }
   if (owners.empty()) owners = AllOwners(partition, n);
   // The sender of a record counts their answers in a PlaceMask.
   if (owners.size() > Placement::kPlacesMax) {
@@ -257,6 +306,7 @@ std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCoun
 std::vector<PeerIndex> Topology::AllOwners(ring::PartitionId partition, ReplicaCount n) const {
   std::vector<PeerIndex> owners;
   for (const Live& live : live_) {
+    if (!Uses(partition, live)) continue;
     for (const ring::Layout::Region& region : live.layout.regions()) {
       AddOwners(live, ListOf(live, region.id(), partition, n), &owners);
     }
@@ -277,7 +327,7 @@ std::vector<std::vector<PeerIndex>> Topology::FarOwners(ring::PartitionId partit
 }
 
 std::vector<PeerIndex> Topology::Readers(ring::PartitionId partition, ReplicaCount n) const {
-  const Live& live = live_[reading_];
+  const Live& live = ReadBy(partition);
   std::vector<PeerIndex> readers;
   AddOwners(live, ListOf(live, NearestRegion(n).value_or(region()), partition, n), &readers);
   return readers;
@@ -293,31 +343,76 @@ size_t Topology::CountMachines(std::span<const PeerIndex> members) const {
 }
 
 std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCount n) const {
+  std::vector<PeerIndex> sources = CopyOf(partition, n).from;
+  std::erase_if(sources, [&](PeerIndex source) { return source == kSelf || !IsMember(source); });
+  return sources;
+}
+
+ReplicaChange Topology::CopyOf(ring::PartitionId partition, ReplicaCount n) const {
   const auto has_self = [](const Live& live, const List& list) {
     return std::ranges::any_of(
         list, [&](ring::MemberIndex member) { return live.peer_of[member.value] == kSelf; });
   };
   const List newest = ListOf(live_.back(), region(), partition, n);
   if (!has_self(live_.back(), newest)) return {};
-  const std::span older = std::span(live_).first(live_.size() - 1);
-  std::vector<PeerIndex> sources;
+  const std::span older = moves_by_partition_ ? std::span(&ReadBy(partition), 1)
+                                              : std::span(live_).first(live_.size() - 1);
+  ReplicaChange copy{.n = n};
   bool gained = false;
   bool has_near_copy = true;
   for (const Live& live : older) {
     const List list = ListOf(live, region(), partition, n);
-    gained |= !has_self(live, list) || list.size() != newest.size();
+    gained |= !has_self(live, list) || list.size() > newest.size() ||
+              (list.size() < newest.size() && !moves_by_partition_);
     has_near_copy &= std::ranges::any_of(
         list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
-    AddOwners(live, list, &sources);
+    AddOwners(live, list, &copy.from);
   }
   if (!gained) return {};
   for (const Live& live : has_near_copy ? std::span<const Live>() : older) {
     for (const ring::Layout::Region& other : live.layout.regions()) {
-      AddOwners(live, ListOf(live, other.id(), partition, n), &sources);
+      AddOwners(live, ListOf(live, other.id(), partition, n), &copy.from);
     }
   }
-  std::erase_if(sources, [&](PeerIndex source) { return source == kSelf || !IsMember(source); });
-  return sources;
+  for (const ring::Layout::Region& each : live_.back().layout.regions()) {
+    AddOwners(live_.back(), ListOf(live_.back(), each.id(), partition, n), &copy.to);
+  }
+  return copy;
+}
+
+void Topology::AddChanges(Between layouts, ring::PartitionId partition, ReplicaCount n,
+                          std::vector<ReplicaChange>* changes) const {
+  const Live& from = LiveOf(layouts.from);
+  const Live& to = LiveOf(layouts.to);
+  const auto regions = static_cast<ring::RegionMask>(RegionsIn(from, n) | RegionsIn(to, n));
+  for (ring::RegionId id; id.value < ring::kRegionsMax; ++id.value) {
+    if (!ring::HasRegion(regions, id)) continue;
+    ReplicaChange change{.n = n};
+    AddOwners(from, ListOf(from, id, partition, n), &change.from);
+    AddOwners(to, ListOf(to, id, partition, n), &change.to);
+    if (!std::ranges::is_permutation(change.from, change.to)) changes->push_back(std::move(change));
+    if (IsLinearizable(n)) break;
+  }
+}
+
+bool Topology::ChangesRegions(Between layouts, ReplicaCount n) const {
+  const auto regions_of = [&](uint64_t version) {
+    std::vector<std::pair<ring::RegionId, std::string_view>> regions;
+    const auto add = [&](const ring::Layout::Region& each, uint8_t /*replicas*/) {
+      regions.emplace_back(each.id(), each.name());
+    };
+    const Live& live = LiveOf(version);
+    ForEachRegion(live, n, add);
+    ForEachRegion(live, ReplicaCount(), add);
+    return regions;
+  };
+  return has_regions_ && regions_of(layouts.from) != regions_of(layouts.to);
+}
+
+void Topology::DropLeavingStandIns(Placement* placement) const {
+  for (const PeerIndex peer : std::exchange(placement->stand_ins, {})) {
+    if (!IsLeaving(peer)) placement->stand_ins.push_back(peer);
+  }
 }
 
 template <class WalkOf>
@@ -336,6 +431,9 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   if (bucket.n_before && CountsBefore(read)) quorum = quorum_in(read, walk.size());
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
+  const ring::PartitionId partition = read.layout.PartitionOf(token);
+  placement.epoch = ring_epoch_;
+  placement.switched_at = switches_[partition.value].at;
   placement.linearizable = bucket.one_order();
   if ((has_zones_ || bucket.w_zones > 1) && !placement.linearizable) {
     placement.w_zones = bucket.w_zones;
@@ -353,10 +451,10 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   };
   builder.AddList(owners_in(read, walk), read.peer_of, {.w = quorum->w, .r = quorum->r},
                   quorums_of(read));
-  const bool folds = live_.size() > Placement::kLayoutsMax;
+  const bool folds = live_.size() > Placement::kLayoutsMax && in_use_.empty();
   for (size_t i = 0; i < live_.size(); ++i) {
     const Live& live = live_[folds ? live_.size() - 1 - i : i];
-    if (&live == &read) continue;
+    if (&live == &read || !Uses(partition, live)) continue;
     const std::span<const ring::MemberIndex> its_walk = walk_of(live);
     if (its_walk.empty()) continue;
     // Of a layout that has too few members for what was asked, all of them.
@@ -374,6 +472,7 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
     }
   }
   builder.AddStandIns(walk, read.peer_of);
+  if (!in_use_.empty()) DropLeavingStandIns(&placement);
   return placed;
 }
 
@@ -383,9 +482,8 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
     const auto nearest = NearestRegion(bucket.replicas());
     return nearest ? PlaceIn(*nearest, token, bucket, request) : StoredNowhere(bucket);
   }
-  const Live& read = live_[reading_];
-  const ring::PartitionId partition = read.layout.PartitionOf(token);
-  return PlaceBy(read, token, bucket, request,
+  const ring::PartitionId partition = live_.front().layout.PartitionOf(token);
+  return PlaceBy(ReadBy(partition), token, bucket, request,
                  [partition](const Live& live) { return live.layout.Walk(partition); });
 }
 
@@ -398,13 +496,14 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
   const Live* read = nullptr;
   uint8_t most_replicas = 0;
   for (size_t i = 0; i < live_.size(); ++i) {
+    if (!Uses(partition, live_[i])) continue;
     uint8_t replicas = 0;
     ForEachRegion(live_[i], n, [&](const ring::Layout::Region& each, uint8_t count) {
       if (!bucket.one_order() && each.id() != region) return;
       replicas = static_cast<uint8_t>(replicas + count);
     });
     if (replicas == 0) continue;
-    if (read == nullptr || i == reading_) read = &live_[i];
+    if (read == nullptr || &live_[i] == &ReadBy(partition)) read = &live_[i];
     // A layout with a region that is being removed has more voters than the next, and all count.
     if (CountsBefore(live_[i])) {
       there.n_before = std::max(there.n_before.value_or(0), replicas);

@@ -18,6 +18,7 @@
 #include "node/health/peers.h"
 #include "node/routing/bucket.h"
 #include "node/routing/placement.h"
+#include "node/routing/replica_change.h"
 #include "node/routing/replica_count.h"
 #include "ring/layout.h"
 #include "ring/layout_history.h"
@@ -31,7 +32,8 @@ class Topology {
   // Goes by `alone` until there is a history. `peers` outlives this, and meets all members.
   Topology(ring::Layout alone, Peers* peers);
 
-  // From now on goes by these: reads by the live version `reading`, writes by all of them.
+  // From now on goes by these, as their table says. Without one, it reads by the live version
+  // `reading`, and writes by all of them.
   void Follow(const ring::LayoutHistory& history, uint64_t reading);
   // See BucketTable. Whoever calls this does so before the first Follow with such a layout, so that
   // no key changes hands between two of them.
@@ -41,17 +43,26 @@ class Topology {
   // Changes with every Follow: what was placed before may have been placed otherwise.
   uint64_t epoch() const { return epoch_; }
 
-  // That reads go by. With regions, only the members of one have weight in it: this node's region
-  // if that holds data.
-  const ring::Layout& layout() const { return near_ ? *near_ : live_[reading_].layout; }
+  ring::Epoch ring_epoch() const { return ring_epoch_; }
+  // Whether the layouts have a table.
+  bool moves_by_partition() const { return moves_by_partition_; }
+
+  // That reads go by, or the blend of those. With regions, only the members of one have weight in
+  // it: this node's region if that holds data.
+  const ring::Layout& layout() const { return shown_ ? *shown_ : live_[reading_].layout; }
   const ring::Layout& newest() const { return live_.back().layout; }
   // There is but one: nothing moves.
   bool settled() const { return live_.size() == 1; }
+  // The partition uses the newest one alone.
+  bool IsSettled(ring::PartitionId partition) const {
+    return in_use_.empty() ? settled() : in_use_[partition.value].former + 1 == live_.size();
+  }
 
   // The other members of the newest layout, whether they can be reached or not.
   std::span<const PeerIndex> others() const { return others_; }
   // Of the newest layout, this node included if it is.
   bool IsMember(PeerIndex peer) const { return Has(peer, kOfNewest); }
+  bool IsLeaving(PeerIndex peer) const { return Has(peer, kLeaving); }
   // Of some live layout.
   bool IsKnown(PeerIndex peer) const { return Has(peer, kOfNewest | kOfOlder); }
 
@@ -80,7 +91,7 @@ class Topology {
   // Whether most of its machines in the newest layout can be reached, with or without data.
   bool ReachesMostOf(ring::RegionId region) const;
 
-  // Who holds a partition's keys where they have n replicas: the preference lists of all live
+  // Who holds a partition's keys where they have n replicas: the preference lists of all its
   // layouts together, each owner once. Where this region stores none of them, as AllOwners.
   std::vector<PeerIndex> Owners(ring::PartitionId partition, ReplicaCount n) const;
   // Those of all regions.
@@ -97,6 +108,20 @@ class Topology {
   // of the newest one's owners than a read leaves out. Where nobody in this region had them, the
   // owners in the other regions.
   std::vector<PeerIndex> Sources(ring::PartitionId partition, ReplicaCount n) const;
+  // The same as a change: all those replicas, also this node and removed ones, and the newest
+  // layout's in all regions. `from` is empty if this node need not copy.
+  ReplicaChange CopyOf(ring::PartitionId partition, ReplicaCount n) const;
+
+  // Two live versions.
+  struct Between {
+    uint64_t from = 0;
+    uint64_t to = 0;
+  };
+  // Appends each quorum of such keys that has other members in the second layout.
+  void AddChanges(Between layouts, ring::PartitionId partition, ReplicaCount n,
+                  std::vector<ReplicaChange>* changes) const;
+  // Whether other regions store such keys by it, or they have another order or name.
+  bool ChangesRegions(Between layouts, ReplicaCount n) const;
 
   struct Placed {
     Quorum quorum;
@@ -117,11 +142,35 @@ class Topology {
  private:
   static constexpr uint8_t kOfNewest = 1;
   static constexpr uint8_t kOfOlder = 2;
+  static constexpr uint8_t kLeaving = 4;  // in the newest layout
 
   struct Live {
     ring::Layout layout;
     std::vector<PeerIndex> peer_of;  // by member index
+    bool is_used = true;             // by some partition
   };
+  // The layouts that a partition uses besides the newest one, as places in `live_`.
+  struct InUse {
+    size_t serving = 0;
+    size_t former = 0;  // equal to `serving` if it has none
+  };
+  struct Switch {
+    uint64_t to = 0;  // a version
+    ring::Epoch at = 0;
+  };
+
+  const Live& LiveOf(uint64_t version) const { return live_[version - live_[0].layout.version()]; }
+  const Live& ReadBy(ring::PartitionId partition) const {
+    return live_[in_use_.empty() ? reading_ : in_use_[partition.value].serving];
+  }
+  // Whether the partition's writes go to it.
+  bool Uses(ring::PartitionId partition, const Live& live) const {
+    return in_use_.empty() || &live == &live_.back() || &live == &ReadBy(partition) ||
+           &live == &live_[in_use_[partition.value].former];
+  }
+  void FollowTable(const ring::PartitionTable& table);
+  void NoteSwitches(ring::Epoch at);
+  void FindShownLayout(const ring::LayoutHistory& history);
 
   bool Has(PeerIndex peer, uint8_t roles) const {
     return peer.value < roles_.size() && (roles_[peer.value] & roles) != 0;
@@ -156,10 +205,17 @@ class Topology {
   template <class WalkOf>
   Result<Placed> PlaceBy(const Live& read, ring::Token token, const BucketProperties& bucket,
                          const wire::QuorumOptions& request, WalkOf walk_of) const;
+  // A member that leaves may be removed while older layouts list it, so it takes no more hints.
+  [[gnu::noinline]] void DropLeavingStandIns(Placement* placement) const;
 
   Peers* const peers_;
   std::vector<Live> live_;  // oldest first
+  // With a table, the newest that some partition reads by. All of those have the same regions.
   size_t reading_ = 0;
+  std::vector<InUse> in_use_;     // by partition; empty if all use the same layouts
+  std::vector<Switch> switches_;  // by partition: its last one
+  ring::Epoch ring_epoch_ = 0;
+  bool moves_by_partition_ = false;
   uint64_t replicas_since_ = 0;
   uint64_t replicas_from_ = 0;
   uint64_t epoch_ = 0;
@@ -172,7 +228,7 @@ class Topology {
   bool has_zones_ = false;    // the members with data are in more than one
   bool has_regions_ = false;  // some live layout
   bool spans_regions_ = false;
-  std::optional<ring::Layout> near_;       // see layout()
+  std::optional<ring::Layout> shown_;      // see layout()
   std::vector<ring::RegionId> region_of_;  // by peer
   std::vector<PeerIndex> neighbours_;
   std::map<uint64_t, Spread> spreads_;

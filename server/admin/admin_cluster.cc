@@ -1,12 +1,17 @@
 #include <algorithm>
 #include <chrono>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "node/cluster/log_entries.h"
 #include "server/admin/admin_calls.h"
+#include "server/insight/transfers.h"
 
 namespace eddy::server {
 
@@ -50,13 +55,74 @@ bool MayHoldDataOfOthers(const ring::LayoutHistory& layouts, const node::Node& n
     if (n.spread() != 0 && layouts.has_regions()) return true;
     for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
       if (is_replica(layouts.newest(), {i}, n.now())) continue;
-      if (layouts.live().size() > 1 ? is_replica(layouts.oldest(), {i}, n.before())
-                                    : node.BytesOfPartition(i) != uint64_t{0}) {
+      const bool moves_together = layouts.live().size() > 1 && layouts.table() == nullptr;
+      if (moves_together ? is_replica(layouts.oldest(), {i}, n.before())
+                         : node.BytesOfPartition(i) != uint64_t{0}) {
         return true;
       }
     }
   }
   return false;
+}
+
+// What a member's progress means where each partition has its own: the version that all of them
+// have reached.
+ring::LayoutProgress ShownProgress(const ring::LayoutHistory& layouts,
+                                   const std::optional<node::NodeMoves>& moves, NodeId member) {
+  if (layouts.table() == nullptr) return layouts.ProgressOf(member);
+  const uint64_t newest = layouts.newest().version();
+  const uint64_t reading = layouts.ReadBySome();
+  const uint64_t before = layouts.Find(reading)->Find(member) != nullptr ? reading : 0;
+  const auto awaits_it = [&](const node::MovingPartition& each) {
+    return each.copying.contains(member);
+  };
+  return {.acked = moves && moves->use_target.contains(member) ? newest : before,
+          .synced = moves && std::ranges::none_of(moves->partitions, awaits_it) ? newest : before,
+          .reading = reading};
+}
+
+// As insight::DescribeMoves reads it, with its sentences.
+Json ShowMoves(const ring::Layout& newest, const node::Node& node,
+               const std::optional<node::NodeMoves>& moves) {
+  if (!moves) return nullptr;
+  const auto names = [&](const std::set<NodeId>& ids) {
+    Json named = Json::array();
+    for (const NodeId id : ids) {
+      if (const ring::Member* const member = newest.Find(id)) named.push_back(member->name);
+    }
+    return named;
+  };
+  Json shown = {{"switched", moves->switched}, {"partitions", Json::array()}};
+  for (const node::MovingPartition& each : moves->partitions) {
+    shown["partitions"].push_back({{"partition", each.partition},
+                                   {"switched", each.has_switched},
+                                   {"copying", names(each.copying)},
+                                   {"absent", names(each.absent)}});
+  }
+  shown["full"] = Json::array();
+  for (const ring::Member& member : newest.members()) {
+    if (node.IsFull(member.id)) shown["full"].push_back(member.name);
+  }
+  shown["summary"] = insight::DescribeMoves(shown);
+  return shown;
+}
+
+// Why members that have given up all partitions are still there.
+std::vector<std::string> DescribeEmptyLeavers(const ring::LayoutHistory& layouts,
+                                              const node::Node& node) {
+  std::vector<std::string> absent;
+  for (const ring::Member& member : layouts.newest().members()) {
+    if (member.id != node.id() && !node.Reachable(member.id)) absent.push_back(member.name);
+  }
+  std::vector<std::string> lines;
+  for (const ring::Member& member : layouts.newest().members()) {
+    if (!member.leaving || absent.empty() || layouts.live().size() > 1) continue;
+    lines.push_back(
+        fmt::format("{} has given up its partitions, and leaves when it has delivered its records "
+                    "and hints, which may wait for {}.",
+                    member.name, fmt::join(absent, ", ")));
+  }
+  return lines;
 }
 
 bool IsNewestLayoutCancellation(const cluster::Cluster& cluster) {
@@ -113,8 +179,11 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   answer["reading"] = node.layout().version();
   for (const ring::Layout& layout : layouts->live()) answer["versions"].push_back(layout.version());
   const auto replicas = ReplicasByMember(newest);
+  const std::optional<node::NodeMoves> moves = node.Moves();
+  answer["moves"] = ShowMoves(newest, node, moves);
+  answer["leaving"] = DescribeEmptyLeavers(*layouts, node);
   for (const ring::Member& member : newest.members()) {
-    const ring::LayoutProgress progress = layouts->ProgressOf(member.id);
+    const ring::LayoutProgress progress = ShownProgress(*layouts, moves, member.id);
     const auto held = replicas.find(member.id);
     const node::AnswerTimes times = node.AnswerTimesOf(subject.now, member.id);
     const auto gone_for = cluster.GoneFor(subject.now.monotonic, member.id).value_or(Duration());
@@ -192,6 +261,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
               {"copied", filling.copied},
               {"checked", filling.checked},
               {"sources", sources},
+              {"moves", ShowMoves(layouts->newest(), node, node.Moves())},
               {"missing_partitions", filling.missing},
               {"partition_bytes", partition_bytes},
               {"partitions_to_hand_over", report.partitions_to_hand_over},
@@ -213,8 +283,18 @@ AdminAnswer ShowRing(const AdminSubject& subject, const Json& arguments) {
   if (!partition) return std::unexpected(partition.error());
   const auto first = static_cast<uint32_t>(partition->value_or(0));
   const uint32_t end = partition->has_value() ? first + 1 : count;
+  const ring::PartitionTable* const table = layouts->table();
+  uint64_t reading = subject.node.layout().version();
+  if (table != nullptr && partition->has_value()) reading = table->Of({first}).serving;
+  Json serving = Json::array();
+  std::set<uint64_t> in_use = {layouts->newest().version()};
+  for (uint32_t i = first; i < end; ++i) {
+    serving.push_back(table != nullptr ? table->Of({i}).serving : reading);
+    if (table != nullptr) in_use.insert({table->Of({i}).serving, table->Of({i}).former});
+  }
   Json live = Json::array();
   for (const ring::Layout& layout : layouts->live()) {
+    if (table != nullptr && !in_use.contains(layout.version())) continue;
     Json members = Json::array();
     for (const ring::Member& member : layout.members()) {
       members.push_back({{"name", member.name}, {"zone", member.zone}});
@@ -238,7 +318,8 @@ AdminAnswer ShowRing(const AdminSubject& subject, const Json& arguments) {
   }
   return Json{{"partitions", count},
               {"first", first},
-              {"reading", subject.node.layout().version()},
+              {"reading", reading},
+              {"reading_by_partition", std::move(serving)},
               {"layouts", std::move(live)}};
 }
 

@@ -103,8 +103,9 @@ insight::BucketRules WithBucketClasses(insight::BucketRules rules, const node::B
   for (const std::string& name : DistinctBuckets(table)) {
     insight::BucketClass own = ClassOfBucket(rules.layouts, table, name);
     const auto leaders = own.has_log && router != nullptr ? router->LeadersOf(name) : std::nullopt;
-    const ring::Member* const member =
-        leaders ? rules.layouts[rules.reading].Find(leaders->elected) : nullptr;
+    const ring::Layout& read =
+        rules.layouts[rules.ReadBy(own.partition.value_or(ring::PartitionId{}))];
+    const ring::Member* const member = leaders ? read.Find(leaders->elected) : nullptr;
     if (member != nullptr) own.leader = member->name;
     const auto [known, is_new] = class_index.emplace(own, rules.classes.size());
     if (is_new) rules.classes.push_back(std::move(own));
@@ -130,6 +131,15 @@ std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* lay
   for (const ring::Layout& layout : layouts->live()) {
     if (layout.version() <= reading) rules.reading = rules.layouts.size();
     rules.layouts.push_back(layout);
+  }
+  if (layouts->table() != nullptr && rules.layouts.size() > 1) {
+    const uint64_t oldest = layouts->oldest().version();
+    rules.reading = layouts->ReadBySome() - oldest;
+    for (const ring::PartitionState& state : layouts->table()->states()) {
+      rules.in_use.push_back(
+          {.serving = state.serving - oldest,
+           .former = (state.former != 0 ? state.former : state.serving) - oldest});
+    }
   }
   return WithBucketClasses(std::move(rules), table, naming, router);
 }

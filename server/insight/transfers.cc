@@ -1,6 +1,7 @@
 #include "server/insight/transfers.h"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -124,11 +125,19 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
   Json merged = {{"moving", false},
                  {"receivers", Json::array()},
                  {"handing_over", Json::array()},
-                 {"silent", Json::array()}};
+                 {"silent", Json::array()},
+                 {"moves", nullptr}};
+  std::pair<uint64_t, uint64_t> furthest;  // the layout and the switches of `moves`
   for (const auto& [name, said] : answers) {
     if (said.is_null()) {
       merged["silent"].push_back(name);
       continue;
+    }
+    if (const Json moves = said.value("moves", Json()); !moves.is_null()) {
+      const std::pair reached(said.at("layout").get<uint64_t>(),
+                              moves.at("switched").get<uint64_t>());
+      if (reached > furthest) merged["moves"] = moves;
+      furthest = std::max(furthest, reached);
     }
     const bool is_filling = !said.at("elapsed_ms").is_null();
     if (is_filling) {
@@ -141,8 +150,41 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
           {{"node", name}, {"partitions", said.at("partitions_to_hand_over")}});
     }
   }
-  merged["moving"] = !merged.at("receivers").empty() || !merged.at("handing_over").empty();
+  merged["moving"] = !merged.at("receivers").empty() || !merged.at("handing_over").empty() ||
+                     !merged.at("moves").is_null();
   return merged;
+}
+
+std::vector<std::string> DescribeMoves(const Json& moves) {
+  const auto switched = moves.at("switched").get<size_t>();
+  size_t all = switched;
+  std::map<std::string, size_t> absent;
+  std::map<std::string, size_t> copying;
+  for (const Json& partition : moves.at("partitions")) {
+    if (!partition.at("switched").get<bool>()) ++all;
+    const bool is_held = !partition.at("absent").empty();
+    for (const Json& name : partition.at(is_held ? "absent" : "copying")) {
+      ++(is_held ? absent : copying)[name.get<std::string>()];
+    }
+  }
+  if (all == 0) return {};
+  const auto waiting = [](size_t count) {
+    return count == 1 ? "1 partition waits" : fmt::format("{} partitions wait", count);
+  };
+  std::vector<std::string> lines = {
+      fmt::format("Switched to their new replicas: {} of {} moving partitions.", switched, all)};
+  for (const auto& [name, count] : copying) {
+    const Json full = moves.value("full", Json::array());
+    lines.push_back(fmt::format(
+        "{} for the copy on {}{}.", waiting(count), name,
+        std::find(full.begin(), full.end(), name) != full.end() ? ", whose disk is full" : ""));
+  }
+  for (const auto& [name, count] : absent) {
+    lines.push_back(
+        fmt::format("{} for {}, which does not answer; 'eddyctl doctor' says what to do.",
+                    waiting(count), name));
+  }
+  return lines;
 }
 
 std::vector<std::string> DescribeTransfers(const Json& transfers) {
@@ -161,6 +203,9 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
   if (rows.size() > 1) lines = FormatTable(rows);
   for (const Json& receiver : transfers.at("receivers")) {
     lines.push_back(DescribeReceiver(receiver));
+  }
+  if (const Json moves = transfers.value("moves", Json()); !moves.is_null()) {
+    for (std::string& line : DescribeMoves(moves)) lines.push_back(std::move(line));
   }
   for (const Json& giver : transfers.at("handing_over")) {
     const auto partitions = giver.at("partitions").get<uint64_t>();

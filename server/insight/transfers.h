@@ -30,13 +30,18 @@ struct TransferProgress {
 
 TransferEstimate EstimateTransfer(const TransferProgress& progress);
 
-// One object for all: `moving`, `receivers`, `handing_over` and `silent`, the members that did not
-// answer. `answers`: each member's name with what it said, or null. Throws Json::exception where an
-// answer is not what a node gives.
+// One object for all: `moving`, `receivers`, `handing_over`, `moves` and `silent`, the members
+// that did not answer. `answers`: each member's name with what it said, or null. Throws
+// Json::exception where an answer is not what a node gives.
 nlohmann::ordered_json MergeTransfers(
     const std::vector<std::pair<std::string, nlohmann::ordered_json>>& answers);
 
-// The same for people.
+// How many partitions have switched, and for whom the others wait. `moves` has the number
+// `switched`, the names of the `full` members, and `partitions` with the fields of
+// node::MovingPartition.
+std::vector<std::string> DescribeMoves(const nlohmann::ordered_json& moves);
+
+// The result of MergeTransfers for people.
 std::vector<std::string> DescribeTransfers(const nlohmann::ordered_json& transfers);
 
 }  // namespace eddy::insight

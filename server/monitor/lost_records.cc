@@ -15,23 +15,28 @@ namespace eddy::server {
 
 Unrepairable FindUnrepairable(const insight::BucketRules& rules, NodeId self,
                               const std::vector<storage::TokenRange>& dropped) {
-  const ring::Layout& layout = rules.layouts[rules.reading];
-  const ring::Member* const member = layout.Find(self);
-  if (member == nullptr) return {};
-  const ring::Layout::Region& region = layout.RegionOf(*member);
-  if (!region.holds_data()) return {};
-  const auto is_first_replica = [&](storage::TokenRange range) {
-    const ring::Token token{uint64_t{range} << (64 - storage::kTokenRangeBits)};
-    return layout.member(region.Walk(layout.PartitionOf(token)).front()).id == self;
+  const auto partition_of = [&](storage::TokenRange range) {
+    return rules.layouts.back().PartitionOf({uint64_t{range} << (64 - storage::kTokenRangeBits)});
   };
-  const bool is_alone = region.Walk({}).size() == 1;
-  if (!is_alone && std::ranges::none_of(dropped, is_first_replica)) return {};
+  const auto is_first_replica = [&](storage::TokenRange range) {
+    const ring::Layout& read = rules.layouts[rules.ReadBy(partition_of(range))];
+    const ring::Member* const own = read.Find(self);
+    return own != nullptr && read.RegionOf(*own).holds_data() &&
+           read.member(read.RegionOf(*own).Walk(partition_of(range)).front()).id == self;
+  };
+  const auto first = std::ranges::find_if(dropped, is_first_replica);
+  const size_t reading =
+      first != dropped.end() ? rules.ReadBy(partition_of(*first)) : rules.reading;
+  const ring::Member* const member = rules.layouts[reading].Find(self);
+  if (member == nullptr) return {};
+  const ring::Layout::Region& region = rules.layouts[reading].RegionOf(*member);
+  if (!region.holds_data() || (region.Walk({}).size() > 1 && first == dropped.end())) return {};
 
   Unrepairable found;
   for (const insight::BucketClass& buckets : rules.classes) {
     size_t here = 0;
     size_t elsewhere = 0;
-    for (const insight::ReplicaGroup& group : buckets.groups[rules.reading]) {
+    for (const insight::ReplicaGroup& group : buckets.groups[reading]) {
       for (const insight::ReplicaGroup::Share& share : group.shares) {
         (share.region == region.name() ? here : elsewhere) += share.replicas;
       }

@@ -42,8 +42,11 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
   std::map<NodeId, std::pair<const ring::Member*, const ring::Member*>> members;
   // In the node's own copy the members of other regions have no weight.
   const ring::Layout* const whole = layouts != nullptr ? layouts->Find(read.version()) : nullptr;
-  for (const ring::Member& member : (whole != nullptr ? *whole : read).members()) {
-    members[member.id].first = &member;
+  const ring::Layout& first = whole != nullptr ? *whole : read;
+  // A blend of layouts has members that its first one lacks, and none that have departed.
+  for (const ring::Member& member : read.members()) {
+    const ring::Member* const at_first = first.Find(member.id);
+    members[member.id].first = member.weight == 0 && at_first != nullptr ? at_first : &member;
   }
   for (const ring::Member& member : newest.members()) members[member.id].second = &member;
   std::map<NodeId, uint32_t> places;
@@ -58,10 +61,10 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
                                .weight = before != nullptr ? before->weight : 0,
                                .doors = doors != nullptr ? *doors : member.doors,
                                .reachable = id == node.id() || node.Reachable(id),
-                               .standing = now == nullptr      ? wire::Standing::kRemoved
-                                           : now->leaving      ? wire::Standing::kLeaving
-                                           : before == nullptr ? wire::Standing::kJoining
-                                                               : wire::Standing::kMember,
+                               .standing = now == nullptr              ? wire::Standing::kRemoved
+                                           : now->leaving              ? wire::Standing::kLeaving
+                                           : first.Find(id) == nullptr ? wire::Standing::kJoining
+                                                                       : wire::Standing::kMember,
                                .region = member.region});
   }
   for (uint32_t i = 0; i < read.partition_count(); ++i) {

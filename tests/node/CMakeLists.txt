@@ -8,7 +8,7 @@ eddy_test(node_test IN node_test
           tombstones/outdated_copy_test.cc tombstones/release_expired_test.cc
           quorum/restore_test.cc quorum/second_zone_test.cc quorum/write_context_test.cc
           quorum/session_test.cc cluster/settings_test.cc quorum/slow_replicas_test.cc routing/staleness_test.cc
-          anti_entropy/sync_test.cc routing/topology_test.cc
+          anti_entropy/sync_test.cc routing/replica_change_test.cc routing/topology_test.cc
           cluster/common_format_test.cc features/commands/executor_test.cc anti_entropy/large_partition_test.cc
           features/commands/sliced_commands_test.cc
           features/regions/dropped_hints_test.cc features/leaders/receipts_test.cc features/regions/regions_test.cc

@@ -343,7 +343,8 @@ void Cluster::CancelChange() {
   }
   if (!plan_.MembersChange() || !plan_.focus.empty() || !cancel_random_.Chance(1, 24)) return;
   // Enough must stay, and Leave counts a cancellation as one member that goes.
-  const std::vector<ring::Member>& before = asked.layouts()->oldest().members();
+  const std::span<const ring::Layout> live = asked.layouts()->live();
+  const std::vector<ring::Member>& before = live[std::max<size_t>(live.size(), 2) - 2].members();
   if (std::ranges::count(before, false, &ring::Member::leaving) < 3 ||
       asked.layouts()->newest().members().size() > before.size() + 1 ||
       std::ranges::any_of(nodes_, [](const auto& each) { return each->orders() > 0; })) {

@@ -65,7 +65,7 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
 
 void Cluster::CheckVotes(NodeIndex at) {
   const SimNode& node = *nodes_[at.value];
-  const uint64_t decision = node.layouts()->newest().version() + node.settings().version();
+  const uint64_t decision = node.layouts()->epoch() + node.settings().version();
   if (decision <= decided_) return;
   decided_ = decision;
   // The first layout is founded, not voted on.

@@ -125,6 +125,8 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
           hash_ = Chain<3>(hash_, {kind, body.marks.confirmed, body.marks.completed});
+        } else if constexpr (std::is_same_v<Body, wire::MoveNotice>) {
+          hash_ = Chain<4>(hash_, {kind, body.drained, body.fenced, body.copied.size()});
         } else if constexpr (std::is_same_v<Body, wire::HintNotice>) {
           hash_ = Chain<2>(hash_, {kind, body.delivers});
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
@@ -216,8 +218,15 @@ std::string Describe(const ring::LayoutHistory& history) {
       fmt::format("layouts {}..{}", history.oldest().version(), history.newest().version());
   for (const ring::Member& member : history.newest().members()) {
     const ring::LayoutProgress progress = history.ProgressOf(member.id);
-    text += fmt::format(" {}{}:{}/{}/{}", member.name, member.leaving ? " (leaving)" : "",
-                        progress.acked, progress.synced, progress.reading);
+    text += fmt::format(" {}{}", member.name, member.leaving ? " (leaving)" : "");
+    if (history.table() != nullptr) continue;
+    text += fmt::format(":{}/{}/{}", progress.acked, progress.synced, progress.reading);
+  }
+  if (history.table() == nullptr) return text;
+  text += fmt::format(", epoch {}:", history.epoch());
+  for (const ring::PartitionState& state : history.table()->states()) {
+    text += fmt::format(" {}", state.serving);
+    if (state.former != 0) text += fmt::format("<{}", state.former);
   }
   return text;
 }
@@ -287,6 +296,9 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
           return fmt::format("removal rounds: confirmed {}, copied {}, completed {}",
                              body.marks.confirmed, body.marks.copied, body.marks.completed);
+        } else if constexpr (std::is_same_v<Body, wire::MoveNotice>) {
+          return fmt::format("moves: drained {}, fenced {}, copied {} for layout {}", body.drained,
+                             body.fenced, fmt::join(body.copied, ","), body.target);
         } else if constexpr (std::is_same_v<Body, wire::HintNotice>) {
           return fmt::format("hints {}", body.delivers ? "are coming" : "are delivered");
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {

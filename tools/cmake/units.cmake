@@ -41,7 +41,7 @@ eddy_unit(og
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
 eddy_unit(o1
-  "^node/(anti_entropy|background|hinted_handoff|tombstones|features/regions)/"
+  "^node/(anti_entropy|background|hinted_handoff|moves|tombstones|features/regions)/"
   "^node/(background|layout_follower|tombstone_witness|quorum/lease_keeper)[.]cc"
   "^node/cluster/([^s]|settings_book)"  # settings.cc is compiled with the store
   "^node/features/commands/(transactions/|chunks/(summary_build|voted_chunks)[.]cc)"

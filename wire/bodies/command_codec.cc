@@ -70,7 +70,7 @@ Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeReq
   const flat::RequestId command = ToRequestId(request.command);
   const flat::Id leader = ToId(request.leader);
   return flat::CreateOutcomeRequest(*builder, &command, &leader, request.life, replicas,
-                                    request.copies);
+                                    request.copies, request.epoch);
 }
 
 Offset<flat::OutcomeReply> ToBody(FlatBufferBuilder* builder, const OutcomeReply& reply) {
@@ -150,7 +150,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeRequest& flat) {
                          .command = FromRequestId(flat.command()),
                          .leader = FromId<NodeId>(flat.leader()),
                          .life = flat.life(),
-                         .copies = flat.copies()};
+                         .copies = flat.copies(),
+                         .epoch = flat.epoch()};
   if (flat.replicas() == nullptr) return request;
   if (flat.replicas()->size() > kReplicasMax || !IsAligned(*flat.replicas())) {
     return Malformed("outcome request");

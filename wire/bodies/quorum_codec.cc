@@ -21,7 +21,7 @@ Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& 
   const flat::Round promise(round.number, ToDot(round.proposer));
   return flat::CreateReadRequest(*builder, key, request.have ? &have : nullptr,
                                  ToMicroseconds(request.budget), request.as_owner,
-                                 request.promise ? &promise : nullptr);
+                                 request.promise ? &promise : nullptr, request.epoch);
 }
 
 Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& reply) {
@@ -32,7 +32,7 @@ Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& repl
 
 Offset<flat::DigestRequest> ToBody(FlatBufferBuilder* builder, const DigestRequest& request) {
   const auto keys = ToBytesAlways(builder, request.keys);
-  return flat::CreateDigestRequest(*builder, keys);
+  return flat::CreateDigestRequest(*builder, keys, request.epoch);
 }
 
 Offset<flat::DigestReply> ToBody(FlatBufferBuilder* builder, const DigestReply& reply) {
@@ -59,7 +59,7 @@ Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
       request.background, more, request.uses_reserve, request.overwrites, receipts,
-      request.outbox.life, request.outbox.page);
+      request.outbox.life, request.outbox.page, request.epoch);
 }
 
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
@@ -104,7 +104,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ReadRequest& flat) {
                       .key = std::string(key),
                       .have = std::nullopt,
                       .budget = FromMicroseconds(flat.budget_us()),
-                      .as_owner = flat.as_owner()};
+                      .as_owner = flat.as_owner(),
+                      .epoch = flat.epoch()};
   if (flat.have() != nullptr) request.have = FromDigest(flat.have());
   if (const flat::Round* round = flat.promise()) {
     request.promise = {round->number(), FromDot(round->proposer())};
@@ -126,7 +127,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ReadReply& flat) {
 Result<PeerMessage> FromBody(uint64_t op, const flat::DigestRequest& flat) {
   const std::string_view keys = FromBytes(flat.keys());
   if (keys.size() > kDigestKeysMax * kRecordKeyBytesMax) return Malformed("digest request");
-  return DigestRequest{.op = op, .keys = std::string(keys)};
+  return DigestRequest{.op = op, .keys = std::string(keys), .epoch = flat.epoch()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::DigestReply& flat) {
@@ -169,7 +170,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
                       .uses_reserve = flat.uses_reserve(),
                       .overwrites = flat.overwrites(),
                       .receipts = std::string(FromBytes(flat.receipts())),
-                      .outbox = {flat.outbox_life(), flat.outbox_page()}};
+                      .outbox = {flat.outbox_life(), flat.outbox_page()},
+                      .epoch = flat.epoch()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "ring/token.h"
 #include "wire/bodies/quorum_codec.h"
 
 namespace eddy::wire {
@@ -18,7 +19,7 @@ Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& 
   return flat::CreateTreeRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                  inner, &hash, request.n >> 8, request.leaf,
                                  request.verified_ms_ago, request.question, request.filter_part,
-                                 request.may_wait);
+                                 request.may_wait, request.epoch);
 }
 
 Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& reply) {
@@ -44,7 +45,7 @@ Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentReq
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
                                     request.n >> 8, end, request.descends, request.first_token,
-                                    request.last_token, request.types, spans);
+                                    request.last_token, request.types, spans, request.epoch);
 }
 
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
@@ -96,6 +97,12 @@ Offset<flat::HintNotice> ToBody(FlatBufferBuilder* builder, const HintNotice& no
   return flat::CreateHintNotice(*builder, notice.delivers);
 }
 
+Offset<flat::MoveNotice> ToBody(FlatBufferBuilder* builder, const MoveNotice& notice) {
+  const auto copied = builder->CreateVector(notice.copied);
+  return flat::CreateMoveNotice(*builder, notice.drained, notice.fenced, notice.target, copied,
+                                notice.has_damage);
+}
+
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
   const auto entries = ToBytesAlways(builder, request.entries);
   return flat::CreateSweepRequest(*builder, entries, request.remove, request.for_region);
@@ -126,7 +133,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
                       .verified_ms_ago = flat.verified_ms_ago(),
                       .question = flat.question(),
                       .filter_part = flat.filter_part(),
-                      .may_wait = flat.may_wait()};
+                      .may_wait = flat.may_wait(),
+                      .epoch = flat.epoch()};
   if (request.leaf >= kTreeLeaves) return Malformed("tree request");
   if (flat.inner()) request.inner = *flat.inner();
   if (request.inner && *request.inner >= kTreeFan) return Malformed("tree request");
@@ -186,7 +194,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .first_token = flat.first_token(),
                         .last_token = flat.last_token(),
                         .types = flat.types(),
-                        .spans = std::move(spans)};
+                        .spans = std::move(spans),
+                        .epoch = flat.epoch()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
@@ -266,6 +275,18 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat) {
                                  .completed = flat.completed(),
                                  .completed_layout = flat.completed_layout()},
                        .wants_reply = flat.wants_reply()};
+}
+
+Result<PeerMessage> FromBody(uint64_t op, const flat::MoveNotice& flat) {
+  MoveNotice notice{.op = op,
+                    .drained = flat.drained(),
+                    .fenced = flat.fenced(),
+                    .target = flat.target(),
+                    .has_damage = flat.has_damage()};
+  if (flat.copied() == nullptr) return notice;
+  if (flat.copied()->size() > ring::kSlots) return Malformed("move notice");
+  notice.copied.assign(flat.copied()->begin(), flat.copied()->end());
+  return notice;
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::HintNotice& flat) {

@@ -19,6 +19,7 @@ Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& re
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed);
 Offset<flat::RemovalNotice> ToBody(FlatBufferBuilder* builder, const RemovalNotice& notice);
 Offset<flat::HintNotice> ToBody(FlatBufferBuilder* builder, const HintNotice& notice);
+Offset<flat::MoveNotice> ToBody(FlatBufferBuilder* builder, const MoveNotice& notice);
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request);
 Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& reply);
 Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request);
@@ -33,6 +34,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::FencePassed& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::HintNotice& flat);
+Result<PeerMessage> FromBody(uint64_t op, const flat::MoveNotice& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat);

@@ -34,7 +34,9 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
   };
   if (std::ranges::any_of(placement.replicas, is_better)) return {};
   const Duration slow_from = AnswerTime::SlowFrom(quickest, context.options.slack);
-  Choice choice{.able = {}, .needed = std::max(read.quorum.r, read.quorum.pr) - size_t{1}};
+  Choice choice{.able = {},
+                .needed = std::max(read.quorum.r, read.quorum.pr) - size_t{1},
+                .ring_epoch = placement.epoch};
   for (const PeerIndex owner : well) {
     if (usual(owner) <= slow_from) choice.able.push_back(owner);
   }
@@ -46,6 +48,7 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
 DigestRead::DigestRead(const OpContext& context, uint64_t op, uint64_t epoch, const Choice& choice)
     : op_(op),
       epoch_(epoch),
+      ring_epoch_(choice.ring_epoch),
       awaited_(PlaceBit(choice.needed) - 1),
       begun_at_(context.now.monotonic) {
   for (size_t i = 0; i < choice.needed; ++i) partners_.push_back(choice.able[i]);
@@ -81,7 +84,8 @@ void DigestRead::Glance(Effects* effects) const {
 void DigestRead::Send(const Peers& peers, Effects* effects) const {
   if (partners_.empty()) Glance(effects);
   for (const PeerIndex partner : partners_) {
-    effects->sends.emplace_back(peers.IdOf(partner), wire::DigestRequest{.op = op_, .keys = keys_});
+    effects->sends.emplace_back(
+        peers.IdOf(partner), wire::DigestRequest{.op = op_, .keys = keys_, .epoch = ring_epoch_});
   }
 }
 

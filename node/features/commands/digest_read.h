@@ -28,6 +28,7 @@ class DigestRead {
   struct Choice {
     Partners able;
     size_t needed = 0;
+    ring::Epoch ring_epoch = 0;
   };
   // nullopt: all is not so well that this will do.
   static std::optional<Choice> ChoiceFor(const OpContext& context, const Coordination& read);
@@ -64,6 +65,7 @@ class DigestRead {
 
   uint64_t op_;
   uint64_t epoch_;
+  ring::Epoch ring_epoch_;
   Partners partners_;
   PlaceMask awaited_;  // of them
   MonotonicTime begun_at_;

@@ -12,6 +12,10 @@ namespace eddy::node {
 
 namespace {
 
+// A node that lacks more members than this is probably starting. Without the limit, the notices of
+// 90 members that start together take gigabytes.
+constexpr size_t kLacksOfStart = 16;
+
 constexpr Duration kNoticeRetryPeriod = std::chrono::milliseconds(100);
 
 // After a failure the other replicas have taken over already, or the commands may never end.
@@ -228,7 +232,8 @@ bool Leadership::MayLead(const Placement& placement, PlaceMask passed_over) cons
       (wanted_.candidacy != announced_.candidacy || !HasMajority(placement, passed_over))) {
     return false;
   }
-  const bool awaits = takes_over_ || (gains_votes_ && placement.linearizable);
+  const bool has_switched = announced_.layout > taken_over_ && placement.switched_at > taken_over_;
+  const bool awaits = takes_over_ || has_switched || (gains_votes_ && placement.linearizable);
   return !awaits || std::ranges::none_of(placement.replicas, [&](PeerIndex replica) {
     return AwaitsAcknowledgement(replica);
   });
@@ -282,13 +287,19 @@ void Leadership::Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNo
   if (before && before->reports.front() == reports.front()) return;
   reports_changed_ = true;
   is_intact_ = false;
+  // In a large ring, the next refresh passes on that a member has connected to one more.
+  if (members_.size() > kLacksOfStart && before && before->fitness == notice.fitness &&
+      before->reports.front().candidacy == reports.front().candidacy &&
+      reports.front().lacks.size() < before->reports.front().lacks.size()) {
+    return;
+  }
   // The members that lack another one get its report through this node.
   for (PeerState& other : states_) {
     if (!other.heard) continue;
     const std::vector<NodeId>& lacks = other.heard->reports.front().lacks;
     const bool is_concerned =
         &other == &state ? !lacks.empty() : std::ranges::count(lacks, peers_.IdOf(from)) > 0;
-    if (is_concerned) other.sent_at.reset();
+    if (is_concerned && lacks.size() <= kLacksOfStart) other.sent_at.reset();
   }
 }
 
@@ -318,7 +329,7 @@ void Leadership::Announce(MonotonicTime now) {
     }
   }
   if (next == announced_) return;
-  takes_over_ |= next.fitness > announced_.fitness || next.layout != announced_.layout ||
+  takes_over_ |= next.fitness > announced_.fitness ||
                  next.candidacy.eventual_penalty < announced_.candidacy.eventual_penalty;
   gains_votes_ |= MayGainKeys(announced_.candidacy, next.candidacy);
   announced_ = next;
@@ -349,8 +360,13 @@ void Leadership::UpdateReport(std::span<const PeerIndex> members) {
     is_intact_ &= theirs != nullptr && theirs->lacks.empty() && !theirs->candidacy.store_failed;
   }
   if (report == report_) return;
+  // Each connection of a starting node changes its report. The next refresh tells of them.
+  const bool is_starting =
+      report.lacks.size() > kLacksOfStart && report.lacks.size() < report_.lacks.size();
   report_ = std::move(report);
-  for (PeerState& state : states_) state.sent_at.reset();
+  for (PeerState& state : states_) {
+    if (!is_starting) state.sent_at.reset();
+  }
   news_ = reports_changed_ = true;
 }
 
@@ -361,15 +377,24 @@ void Leadership::AddReports(MonotonicTime now, PeerIndex to, wire::LeaderNotice*
   const PeerState& state = StateOf(to);
   if (!state.heard) return;
   if (state.heard->clock > Duration{}) notice->echo = state.heard->clock + (now - state.heard_at);
+  std::vector<const wire::MemberReport*> passed_on;
   for (const NodeId lacked : state.heard->reports.front().lacks) {
     const std::optional<PeerIndex> peer = peers_.Find(lacked);
     if (!peer || *peer == kSelf) continue;
-    if (const auto* const report = ReportOf(*peer)) notice->reports.push_back(*report);
+    if (const auto* const report = ReportOf(*peer)) passed_on.push_back(report);
   }
+  // The peer is starting, and will soon hear these members themselves.
+  if (passed_on.size() > kLacksOfStart) return;
+  for (const wire::MemberReport* const report : passed_on) notice->reports.push_back(*report);
 }
 
 void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends) {
   PeerState& state = MutableStateOf(peer);
+  // Until this node has the peer's layout, it begins commands on the keys that the peer takes over.
+  if (state.owed && state.heard->layout > wanted_.layout) state.owed->ticket = UINT64_MAX;
+  if (state.owed && state.owed->ticket == UINT64_MAX && state.heard->layout <= wanted_.layout) {
+    state.owed->ticket = next_ticket();
+  }
   if (state.owed && Passed(now, &*state.owed)) {
     state.owed.reset();
     state.acknowledged = state.heard->life + state.heard->op;
@@ -408,6 +433,7 @@ bool Leadership::Advance(MonotonicTime now, std::span<const PeerIndex> members,
     patient_until_.reset();
     news_ |= std::exchange(takes_over_, false);
     news_ |= std::exchange(gains_votes_, false);
+    news_ |= std::exchange(taken_over_, announced_.layout) != announced_.layout;
   }
   waits_ = owes || patient_until_.has_value();
   return std::exchange(news_, false);

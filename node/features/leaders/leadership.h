@@ -5,7 +5,7 @@
 //
 //   fitness falls:         stop taking commands, finish the running ones, then announce
 //   fitness rises,
-//   or the layout changes: announce, and take commands when the other replicas have acknowledged
+//   or a switch of layout: announce, and take commands when the other replicas have acknowledged
 //   a notice arrives:      route by it at once, finish the running commands, then acknowledge
 //
 // For a linearizable key the notices also carry reports, from which a node works out the choice of
@@ -43,7 +43,7 @@ class Leadership {
   // What this node wants the others to know.
   struct Standing {
     wire::Fitness fitness = wire::Fitness::kAbsent;
-    uint64_t layout = 0;  // the version that its reads use
+    uint64_t layout = 0;  // as in wire::LeaderNotice
     wire::Candidacy candidacy = {};
 
     friend bool operator==(const Standing&, const Standing&) = default;
@@ -152,6 +152,7 @@ class Leadership {
   std::optional<MonotonicTime> patient_until_;
   bool takes_over_ = false;        // it may have gained keys that another replica still works on
   bool gains_votes_ = false;       // likewise, but only linearizable keys
+  uint64_t taken_over_ = 0;        // the layout of its last finished handover
   std::vector<PeerState> states_;  // by peer index
 
   std::vector<PeerIndex> members_;  // as of the last Advance, like the next two

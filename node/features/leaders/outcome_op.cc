@@ -35,7 +35,8 @@ bool OutcomeOp::Begin(OpContext& context, const Placement& placement, const Quor
   request_ = {.op = op_,
               .command = lost_.write.origin.command.id,
               .leader = context.peers.IdOf(lost_.leader),
-              .life = context.peers.HasClosed(lost_.leader) ? lost_.write.routing.leader_life : 0};
+              .life = context.peers.HasClosed(lost_.leader) ? lost_.write.routing.leader_life : 0,
+              .epoch = placement.epoch};
   for (const PeerIndex peer : placement.replicas) {
     if (peer == lost_.leader) continue;
     witnesses_.push_back({peer});
@@ -176,7 +177,8 @@ bool ServedOutcome::CopyNext(OpContext& context) {
                            .record = std::move(records_.front().record),
                            .budget = context.options.deadline_default,
                            .hint_for = {},
-                           .uses_reserve = true};
+                           .uses_reserve = true,
+                           .epoch = request_.epoch};
   std::move(records_.begin() + 1, records_.end(), std::back_inserter(write.more));
   context.SendAll(copying_to_, std::move(write));
   return copying_to_.empty() && Copied(context, kSelf, false);

@@ -11,6 +11,7 @@ bool RollbackOp::OnTick(OpContext& context) {
   if (awaited_.empty()) return false;
   if (now >= deadline_) return true;
   if (now < ask_at_) return false;
+  if (epoch_ == 0) epoch_ = context.ring_epoch;
   // A replica may not be connected yet, or may refuse for a moment.
   ask_at_ = now + std::chrono::milliseconds(200);
   for (const PeerIndex peer : awaited_) {
@@ -19,7 +20,8 @@ bool RollbackOp::OnTick(OpContext& context) {
                                          .key = key_,
                                          .have = std::nullopt,
                                          .budget = context.Left(deadline_),
-                                         .as_owner = false});
+                                         .as_owner = false,
+                                         .epoch = epoch_});
   }
   return false;
 }

@@ -29,6 +29,7 @@ class RollbackOp {
   std::vector<PeerIndex> awaited_;  // empty: the store replaces the record
   MonotonicTime deadline_;
   MonotonicTime ask_at_;
+  ring::Epoch epoch_ = 0;  // when it began
   std::string record_;
   std::vector<NodeId> hint_owners_;
   size_t results_left_ = 0;

@@ -93,7 +93,8 @@ void RangePage::Ask(OpContext& context, size_t place) {
                                .rows_max = range_.rows_max,
                                .bucket = coordination_.bucket,
                                .chunks = IsOfChunks(),
-                               .types = brings_records && is_typed};
+                               .types = brings_records && is_typed,
+                               .epoch = coordination_.placement.epoch};
   if (IsOfTable()) {
     request.end = range_.end;
     request.descends = range_.descends;

@@ -137,7 +137,8 @@ void AppendOp::Send(OpContext& context, PlaceMask places, Form form) {
                         .record = record,
                         .durability = static_cast<uint8_t>(terms_.durability),
                         .budget = context.Left(terms_.deadline),
-                        .uses_reserve = true});
+                        .uses_reserve = true,
+                        .epoch = placement().epoch});
     if (bytes_ <= BatchWrite::kMessageBytesMax) messages.back().more.reserve(rows.size() - 1);
     bytes = row.key.size() + record.size();
   }

@@ -262,8 +262,10 @@ void ParcelSender::OnRead(OpContext& context, uint64_t id, Transfer* transfer,
   for (const PeerIndex replica : std::span(placement.replicas).first(placement.readers)) {
     if (replica != kSelf && context.peers.Reachable(replica)) transfer->awaited.push_back(replica);
   }
-  context.SendAll(transfer->awaited,
-                  wire::ReadRequest{.op = id, .key = key, .have = {}, .budget = kReplicaReadMax});
+  context.SendAll(
+      transfer->awaited,
+      wire::ReadRequest{
+          .op = id, .key = key, .have = {}, .budget = kReplicaReadMax, .epoch = placement.epoch});
   transfer->give_up_at = context.now.monotonic + kReplicaReadMax;
   ++asking_;
   OnReplicaAnswered(context, id, transfer);

@@ -37,9 +37,11 @@ Result<Cancellation> PlanCancellation(const AdminSubject& subject) {
   if (Status ok = CheckRegionsOfLayout(newest, *reversal, subject.node.buckets()); !ok) {
     return std::unexpected(ok.error());
   }
-  // It hands its records to all their replicas first, and has a vote until then.
+  // It gives back its partitions first, and has a vote until then.
+  const auto moves = subject.node.Moves();
   const char* const leaves =
-      MemberFaults::Of(subject.cluster, subject.node, {}).down.empty()
+      (moves && moves->switched == 0) ||
+              MemberFaults::Of(subject.cluster, subject.node, {}).down.empty()
           ? " leaves"
           : " leaves once the members that are down are back or removed (keep it running until "
             "then, because it counts for the majority)";
@@ -76,7 +78,10 @@ std::vector<std::string> WarnOfCancellation(const AdminSubject& subject, bool re
     warnings.emplace_back(
         "The cancellation waits for a majority of the members: start those that are down.");
   }
-  if (reverses && layouts.ReadBySome() > layouts.oldest().version()) {
+  if (const auto moves = subject.node.Moves(); reverses && moves && moves->switched > 0) {
+    warnings.emplace_back("Some partitions have switched already, and will move back.");
+  } else if (reverses && layouts.table() == nullptr &&
+             layouts.ReadBySome() > layouts.oldest().version()) {
     warnings.emplace_back("The data has moved already, and moving it back needs all members.");
   }
   if (subject.cluster.IsUndecided()) {

@@ -34,6 +34,7 @@ ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const nod
   const ring::LayoutHistory& layouts = *cluster.layouts();
   Facts facts{.oldest = layouts.oldest().version(),
               .reading = layouts.ReadBySome(),
+              .epoch = layouts.epoch(),
               .newest = layouts.newest().version(),
               .settings = cluster.settings().version(),
               .has_asked_to_go = cluster.has_asked_to_go(),

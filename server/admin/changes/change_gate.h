@@ -27,6 +27,7 @@ class ChangeGate {
   struct Facts {
     uint64_t oldest = 0;
     uint64_t reading = 0;
+    ring::Epoch epoch = 0;
     uint64_t newest = 0;
     uint64_t settings = 0;
     bool has_asked_to_go = false;

@@ -124,9 +124,16 @@ bool ChangeJudge::IsWorse(const insight::BucketRules& rules,
 std::optional<insight::BucketRules> ChangeJudge::FindOutage(
     const ring::Layout& next, const node::BucketTable& buckets) const {
   const insight::BucketRules now = BucketRulesIn(newest_, buckets_);
-  if (ring::LayoutHistory both(newest_); both.Add(next)) {
-    auto during = BucketRulesOf(&both, newest_.version(), buckets, BucketNaming::kShown);
-    if (IsWorse(*during, now)) return during;
+  // Without a table, a change begins only when the newest layout is the only one.
+  const bool by_partition = cluster_.MovesByPartition();
+  const ring::LayoutHistory before = by_partition ? layouts_ : ring::LayoutHistory(newest_);
+  const auto rules_of = [](const ring::LayoutHistory& layouts, const node::BucketTable& table) {
+    return *BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
+  };
+  if (ring::LayoutHistory both = before;
+      by_partition ? both.Add(ring::Target{.layout = next}) : both.Add(next)) {
+    insight::BucketRules during = rules_of(both, buckets);
+    if (IsWorse(during, rules_of(before, buckets_))) return during;
   }
   insight::BucketRules after = BucketRulesIn(next, buckets);
   return IsWorse(after, now) ? std::optional(std::move(after)) : std::nullopt;
@@ -205,7 +212,7 @@ std::string ChangeJudge::ObstacleToMove(const node::BucketTable& buckets) const 
       return each.region == region.name() && Answers(each.id);
     };
     if (std::ranges::any_of(newest_.members(), is_up)) continue;
-    return fmt::format("region {} to come back, because data moves only while all members are up",
+    return fmt::format("region {} to come back, because its data cannot move without it",
                        ring::ShownRegionName(region.name()));
   }
   const auto plan = cluster_.PlanOnly({});
@@ -216,7 +223,8 @@ LayoutChange ChangeJudge::Softened(const LayoutChange& change) const {
   if (!change.is_forced() || !Answers(change.id)) return change;
   if (change.id == cluster_.id() && cluster_.has_asked_to_go()) return change;
   // Such a member may be the reason why no data moves, and the other replicas have its writes.
-  const bool is_new = layouts_.Find(layouts_.ReadBySome())->Find(change.id) == nullptr;
+  const bool is_new = layouts_.table() == nullptr &&
+                      layouts_.Find(layouts_.ReadBySome())->Find(change.id) == nullptr;
   const bool is_stuck = faults_.failed.contains(change.id) ||
                         (faults_.full.contains(change.id) && layouts_.live().size() > 1);
   const bool is_only_fault = faults_.down.size() + faults_.failed.size() + faults_.full.size() == 1;
@@ -270,7 +278,7 @@ bool ChangeJudge::FillsFullDisk(const ring::Layout& next) const {
 }
 
 std::string ChangeJudge::ObstacleToPlanned(std::span<const LayoutChange> changes) const {
-  if (!cluster_.MayMoveData()) return kAwaitsMove;
+  if (!cluster_.MayChangeMembers()) return kAwaitsMove;
   const bool shrinks = std::ranges::count(changes, Kind::kLeave, &LayoutChange::kind) > 0;
   if (faults_ == MemberFaults() && !shrinks) return {};
   const auto plan = cluster_.PlanOnly(changes);

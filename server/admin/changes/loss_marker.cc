@@ -41,7 +41,9 @@ std::optional<WallTime> LossMarker::LastContactWith(std::string_view zone,
   constexpr std::chrono::minutes kDetectionMax{1};
   std::optional<WallTime> first;
   for (const ring::Member& member : layouts.oldest().members()) {
-    if (member.zone != zone || layouts.newest().Find(member.id) != nullptr) continue;
+    if (member.zone != zone || layouts.newest().Find(member.id) != nullptr ||
+        layouts.HasDeparted(member.id))
+      continue;
     const auto seen = seen_at_.find(member.id);
     if (seen == seen_at_.end()) return std::nullopt;
     first = std::min(first.value_or(WallTime::max()), seen->second - kDetectionMax);

@@ -21,14 +21,14 @@ namespace eddy::server {
 namespace {
 
 // The regions of the bucket in `before` if none of their members with data is in `after`.
-std::string RegionsLostBetween(const ring::Layout& before, const ring::Layout& after,
-                               const node::BucketProperties& bucket) {
+std::string RegionsLostBetween(const ring::LayoutHistory& layouts, const ring::Layout& before,
+                               const ring::Layout& after, const node::BucketProperties& bucket) {
   std::vector<std::string> names;
   for (const ring::Layout::Region& region : before.regions()) {
     if (ReplicasIn(before, region, bucket) == 0) continue;
     const bool survives = std::ranges::any_of(before.members(), [&](const ring::Member& member) {
       return member.region == region.name() && member.weight > 0 &&
-             after.Find(member.id) != nullptr;
+             (after.Find(member.id) != nullptr || layouts.HasDeparted(member.id));
     });
     if (survives) return {};
     names.push_back(ring::ShownRegionName(region.name()));
@@ -36,13 +36,21 @@ std::string RegionsLostBetween(const ring::Layout& before, const ring::Layout& a
   return names.empty() ? "" : Listed(names);
 }
 
-std::string RegionsLostSince(uint64_t recorded, std::span<const ring::Layout> live,
+std::string RegionsLostSince(uint64_t recorded, const ring::LayoutHistory& layouts,
                              const node::BucketTable& table, const std::string& name) {
+  const std::span<const ring::Layout> live = layouts.live();
+  const auto is_read = [&](const ring::Layout& layout) {
+    return layouts.table() == nullptr ||
+           std::ranges::count(layouts.table()->states(), layout.version(),
+                              &ring::PartitionState::serving) > 0;
+  };
   for (size_t i = 0; i < live.size(); ++i) {
+    // Otherwise the partitions are judged one by one.
+    if (!is_read(live[i])) continue;
     const node::BucketProperties bucket =
         PropertiesIn(live[i], table, PropertiesNamed(table, name));
     for (const ring::Layout& later : live.subspan(i + 1)) {
-      std::string regions = RegionsLostBetween(live[i], later, bucket);
+      std::string regions = RegionsLostBetween(layouts, live[i], later, bucket);
       if (regions.empty()) continue;
       if (later.version() > recorded) return regions;
       break;
@@ -51,8 +59,9 @@ std::string RegionsLostSince(uint64_t recorded, std::span<const ring::Layout> li
   return {};
 }
 
-// Of a member of the layout `since`; 0 if it still is one.
+// Of a member of the layout `since`; 0 if it still is one, or has handed over its data.
 uint64_t RemovedIn(const ring::LayoutHistory& layouts, NodeId id, uint64_t since) {
+  if (layouts.HasDeparted(id)) return 0;
   for (const ring::Layout& layout : layouts.live()) {
     if (layout.version() > since && layout.Find(id) == nullptr) return layout.version();
   }
@@ -143,7 +152,9 @@ struct GroupInLayout {
 };
 
 // Whether a member may have placed requests by this layout, perhaps one that is removed now.
-bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& layout) {
+bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& layout,
+                     ring::PartitionId partition) {
+  if (layouts.table() != nullptr) return layouts.table()->Of(partition).former == layout.version();
   return layout.version() <= layouts.ReadBySome() ||
          std::ranges::all_of(layout.members(), [&](const ring::Member& member) {
            return layouts.newest().Find(member.id) == nullptr ||
@@ -155,22 +166,24 @@ bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& lay
 // gives up its last writes with a removed region by design, and the removal reports their age.
 std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
                                          const insight::BucketRules& rules,
-                                         const insight::BucketClass& buckets) {
+                                         const insight::BucketClass& buckets,
+                                         ring::PartitionId partition) {
+  const size_t reading = rules.ReadBy(partition);
   std::vector<GroupInLayout> groups;
-  const std::vector<insight::ReplicaGroup>& read = buckets.groups[rules.reading];
+  const std::vector<insight::ReplicaGroup>& read = buckets.groups[reading];
   for (size_t i = 0; i < rules.layouts.size(); ++i) {
     const ring::Layout& layout = rules.layouts[i];
     for (const insight::ReplicaGroup& group : buckets.groups[i]) {
       const ring::RegionId region = layout.FindRegion(group.shares.front().region)->id();
       const auto is_of_region = [&](const insight::ReplicaGroup& other) {
-        return rules.layouts[rules.reading].FindRegion(other.shares.front().region)->id() == region;
+        return rules.layouts[reading].FindRegion(other.shares.front().region)->id() == region;
       };
       // While an eventual bucket changes its regions, a region that stores it by one layout only
       // acknowledges writes that have no quorum in the other.
       const bool has_own_writes =
-          i == rules.reading || (!buckets.linearizable && MayHaveBeenRead(layouts, layout) &&
-                                 std::ranges::none_of(read, is_of_region));
-      const bool is_alone = i == rules.reading && read.size() == 1;
+          i == reading || (!buckets.linearizable && std::ranges::none_of(read, is_of_region) &&
+                           MayHaveBeenRead(layouts, layout, partition));
+      const bool is_alone = i == reading && read.size() == 1;
       const bool is_excused =
           buckets.w_regions > 1 || rules.layouts.back().FindRegion(region) == nullptr;
       if (has_own_writes && (is_alone || !is_excused)) groups.push_back({&layout, &group});
@@ -203,11 +216,9 @@ class ReplicaHistory {
            share.region->PreferenceList(partition, share.replicas)) {
         const NodeId id = share.layout->member(index).id;
         const uint64_t removed_in = RemovedIn(layouts_, id, version);
-        // A member copies only for the newest layout, so it may have skipped those in between.
-        const bool has_copy = version == layouts_.oldest().version() || version == filled_ ||
-                              version == layouts_.ProgressOf(id).synced;
+        const bool has_copy = HasCopy(id, version, partition);
         if (removed_in == 0 && has_copy) return 0;
-        lost_in = std::max(lost_in, removed_in);
+        if (has_copy || layouts_.table() == nullptr) lost_in = std::max(lost_in, removed_in);
       }
     }
     return lost_in;
@@ -219,6 +230,16 @@ class ReplicaHistory {
     const ring::Layout::Region* region;
     size_t replicas;
   };
+
+  // Of a replica by this version.
+  bool HasCopy(NodeId member, uint64_t version, ring::PartitionId partition) const {
+    if (const ring::PartitionTable* const table = layouts_.table()) {
+      return version == table->Of(partition).serving || version == table->Of(partition).former;
+    }
+    // A member copies only for the newest layout, so it may have skipped those in between.
+    return version == layouts_.oldest().version() || version == filled_ ||
+           version == layouts_.ProgressOf(member).synced;
+  }
 
   const ring::LayoutHistory& layouts_;
   const uint64_t filled_;  // all replicas of this layout have their data
@@ -234,7 +255,7 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
                                             uint32_t common_format) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
-    const std::string regions = RegionsLostSince(recorded.layout, layouts.live(), table, name);
+    const std::string regions = RegionsLostSince(recorded.layout, layouts, table, name);
     if (!regions.empty()) return ring::BucketLoss::WithRegion(regions);
   }
   const ring::Layout& newest = layouts.newest();
@@ -244,7 +265,6 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
   const insight::BucketClass& buckets = *insight::FindClass(rules, name);
-  const std::vector<GroupInLayout> groups = GroupsAtStake(layouts, rules, buckets);
   // The mark of a colocated database has one partition, which stands for all its keys.
   const auto only = insight::OnlyPartitionOf(newest, name);
   ring::BucketLoss loss{.partition_bits = only ? 0 : newest.partition_bits(), .refuses = refuses};
@@ -257,7 +277,9 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
       return lost.version > recorded.layout &&
              (!lost.zone || common_format < storage::kFormatOfSecondZones);
     };
-    const bool is_new = is_gone || std::ranges::any_of(groups, has_lost_quorum);
+    const bool is_new =
+        is_gone ||
+        std::ranges::any_of(GroupsAtStake(layouts, rules, buckets, partition), has_lost_quorum);
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
     if (!is_new && !was_marked) continue;
     has_news |= is_new;
@@ -300,9 +322,9 @@ std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& l
   if (!layouts.RemovesMembers()) return zones;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kHidden);
   for (const insight::BucketClass& buckets : rules->classes) {
-    for (const auto& [layout, group] : GroupsAtStake(layouts, *rules, buckets)) {
-      for (uint32_t i = 0; i < layout->partition_count(); ++i) {
-        if (buckets.partition && buckets.partition->value != i) continue;
+    for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
+      if (buckets.partition && buckets.partition->value != i) continue;
+      for (const auto& [layout, group] : GroupsAtStake(layouts, *rules, buckets, {i})) {
         const LostQuorum lost = QuorumLostIn(layouts, *layout, buckets, *group, {i});
         if (!lost.zone) continue;
         uint64_t& version = zones[std::string(*lost.zone)];

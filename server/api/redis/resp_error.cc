@@ -1,5 +1,6 @@
 #include "server/api/redis/resp_error.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -41,6 +42,13 @@ std::string_view RespErrorPrefix(Code code, bool starting) {
 }
 
 }  // namespace
+
+bool IsStarting(const wire::NodeStatus& status) {
+  const auto self = std::ranges::find(status.members, status.node, &wire::MemberStatus::id);
+  const bool is_removed = self == status.members.end() ? !status.members.empty()
+                                                       : self->standing == wire::Standing::kRemoved;
+  return !status.ready && !is_removed;
+}
 
 std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   CHECK(reply.error);

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "wire/client_message.h"
+#include "wire/hello.h"
 
 namespace eddy::server {
 
@@ -40,5 +41,8 @@ void RespUnquoteScriptReply(std::string* replies, size_t start);
 
 // The error of a command that has changed some keys, and then got this error for another one.
 std::string RespHalfDoneText(std::string_view error);
+
+// Not for a node that was removed: after CLUSTERDOWN, unlike LOADING, clients reload their slots.
+bool IsStarting(const wire::NodeStatus& status);
 
 }  // namespace eddy::server

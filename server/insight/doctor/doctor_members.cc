@@ -282,10 +282,9 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
       (reading.size() > 1 || newest.size() > 1 || *reading.begin() != *newest.rbegin())) {
     diagnosis->Warning(
         fmt::format(
-            "rebalancing is in progress: data is streaming to layout {}, and reads use layout {}",
+            "rebalancing is in progress: data is moving to layout {}, and some reads use layout {}",
             *newest.rbegin(), fmt::join(reading, " and ")),
-        {"'{}' shows which nodes are not done yet; '{}' waits until all are; '{}' takes the change "
-         "back",
+        {"'{}' shows what it waits for; '{}' waits until it is done; '{}' takes the change back",
          Command("eddyctl members"), Command("eddyctl cluster wait"),
          Command("eddyctl cluster cancel")});
   }

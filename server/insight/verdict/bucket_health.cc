@@ -95,7 +95,7 @@ class ReplicaSet {
         group_(*groups.front().group),
         primaries_(group_.ReplicasOf(layout_, partition)) {
     node::PlacementBuilder builder(peers.machine_of, &placement_);
-    const bool folds = rules.layouts.size() > node::Placement::kLayoutsMax;
+    const bool folds = rules.layouts.size() > node::Placement::kLayoutsMax && rules.in_use.empty();
     for (size_t i = 0; i < groups.size(); ++i) {
       const LiveGroup& each = groups[folds && i > 0 ? groups.size() - i : i];
       const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
@@ -113,6 +113,7 @@ class ReplicaSet {
       builder.AddStandIns(layout_.FindRegion(group_.shares.front().region)->Walk(partition),
                           peers.peer_of[groups.front().layout]);
     }
+    if (!rules.in_use.empty()) DropDepartingFallbacks(rules.layouts.back());
     placement_.linearizable = buckets.linearizable;
     placement_.w_zones = static_cast<uint8_t>(buckets.w_zones);
     machines_ = static_cast<size_t>(placement_.MachinesOf(readers()));
@@ -173,6 +174,14 @@ class ReplicaSet {
 
  private:
   using Figure = size_t QuorumRule::*;
+
+  // As node::Topology::DropLeavingStandIns.
+  void DropDepartingFallbacks(const ring::Layout& newest) {
+    for (const node::PeerIndex peer : std::exchange(placement_.stand_ins, {})) {
+      const ring::Member* const member = newest.Find(peers_.ids[peer.value]);
+      if (member == nullptr || !member->leaving) placement_.stand_ins.push_back(peer);
+    }
+  }
 
   node::PlaceMask readers() const { return placement_.write_sets[0].places; }
 
@@ -256,14 +265,16 @@ bool IsRegionAvailable(const ring::Layout& layout, const std::string& region,
   return 2 * up > holders;
 }
 
-// Where the requests of one node's clients go. Requires a bucket that some region stores.
+// Where the requests of one node's clients go, for the partitions that read by one layout. Requires
+// a bucket that some region stores by it.
 class BucketRoute {
  public:
-  BucketRoute(const BucketRules& rules, const BucketClass& buckets, const Vantage& vantage)
-      : rules_(rules), peers_(rules), buckets_(buckets), vantage_(vantage) {
-    const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
+  BucketRoute(const BucketRules& rules, size_t reading, const BucketClass& buckets,
+              const Vantage& vantage)
+      : rules_(rules), reading_(reading), peers_(rules), buckets_(buckets), vantage_(vantage) {
+    const std::vector<ReplicaGroup>& groups = buckets.groups[reading];
     for (const ReplicaGroup& group : groups) {
-      if (IsRegionAvailable(rules.layouts[rules.reading], RegionOfGroup(group), vantage.reached)) {
+      if (IsRegionAvailable(rules.layouts[reading], RegionOfGroup(group), vantage.reached)) {
         available_.push_back(&group);
       }
       if (!buckets.has_home && RegionOfGroup(group) == vantage.region) group_ = &group;
@@ -275,7 +286,7 @@ class BucketRoute {
 
   PartitionService Serve(ring::PartitionId partition) const {
     if (lacks_vote_) return {.reads = Service::kRefused, .writes = Service::kRefused};
-    const ReplicaSet replicas = ReplicasOf(rules_.reading, *group_, partition);
+    const ReplicaSet replicas = ReplicasOf(reading_, *group_, partition);
     PartitionService service{.reads = replicas.Reads(vantage_.reached),
                              .writes = replicas.Writes(vantage_)};
     if (!MeetsRegionQuorum(partition)) service.writes = Service::kRefused;
@@ -288,12 +299,12 @@ class BucketRoute {
     return rules_.layouts[layout].FindRegion(RegionOfGroup(group))->id();
   }
 
-  // While data moves, a write needs a quorum in every live layout.
+  // While data moves, a write needs a quorum in every layout that its partition uses.
   ReplicaSet ReplicasOf(size_t layout, const ReplicaGroup& group,
                         ring::PartitionId partition) const {
     std::vector<LiveGroup> groups = {{layout, &group}};
     for (size_t other = 0; other < rules_.layouts.size(); ++other) {
-      if (other == layout) continue;
+      if (other == layout || !rules_.Uses(partition, other)) continue;
       const auto same = std::ranges::find_if(buckets_.groups[other], [&](const ReplicaGroup& each) {
         return buckets_.linearizable || RegionIdOf(other, each) == RegionIdOf(layout, group);
       });
@@ -306,13 +317,13 @@ class BucketRoute {
   // (node/features/regions/regions.h).
   bool ReachesNextRegions(ring::PartitionId partition) const {
     const size_t newest = rules_.layouts.size() - 1;
-    if (newest == rules_.reading || buckets_.linearizable || buckets_.w_regions > 1) return true;
+    if (newest == reading_ || buckets_.linearizable || buckets_.w_regions > 1) return true;
     const auto stores = [&](const ReplicaGroup& group) {
       return ReplicasOf(newest, group, partition).Writes(vantage_) != Service::kRefused;
     };
     const std::vector<ReplicaGroup>& next = buckets_.groups[newest];
     const auto serves_now = [&](const ReplicaGroup& group) {
-      return RegionIdOf(newest, group) == RegionIdOf(rules_.reading, *group_);
+      return RegionIdOf(newest, group) == RegionIdOf(reading_, *group_);
     };
     const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
     if (own != next.end()) return serves_now(*own) || stores(*own);
@@ -322,12 +333,13 @@ class BucketRoute {
   bool MeetsRegionQuorum(ring::PartitionId partition) const {
     if (buckets_.w_regions == 1) return true;
     const auto stores = [&](const ReplicaGroup* group) {
-      return ReplicasOf(rules_.reading, *group, partition).Writes(vantage_) != Service::kRefused;
+      return ReplicasOf(reading_, *group, partition).Writes(vantage_) != Service::kRefused;
     };
     return std::cmp_greater_equal(std::ranges::count_if(available_, stores), buckets_.w_regions);
   }
 
   const BucketRules& rules_;
+  const size_t reading_;
   const NumberedPeers peers_;
   const BucketClass& buckets_;
   const Vantage& vantage_;
@@ -348,19 +360,20 @@ std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,
                                           const BucketRules& rules, const BucketClass& buckets) {
   const std::vector<ring::PartitionId> partitions = PartitionsWithKeys(rules, buckets);
   std::vector<PartitionService> services(partitions.size());
-  if (buckets.groups[rules.reading].empty()) {
-    services.assign(partitions.size(), {.reads = Service::kRefused, .writes = Service::kRefused});
-    return services;
-  }
   for (const Vantage& vantage : vantages) {
-    const BucketRoute route(rules, buckets, vantage);
+    std::map<size_t, BucketRoute> routes;  // by the layout of their reads
     for (size_t i = 0; i < partitions.size(); ++i) {
-      const PartitionService service = route.Serve(partitions[i]);
+      const size_t reading = rules.ReadBy(partitions[i]);
+      PartitionService service{.reads = Service::kRefused, .writes = Service::kRefused};
+      if (!buckets.groups[reading].empty()) {
+        const auto route = routes.try_emplace(reading, rules, reading, buckets, vantage).first;
+        service = route->second.Serve(partitions[i]);
+      }
       services[i].reads = std::max(services[i].reads, service.reads);
       services[i].writes = std::max(services[i].writes, service.writes);
     }
   }
-  for (size_t i = 0; i < partitions.size(); ++i) {
+  for (size_t i = 0; i < partitions.size() && !buckets.groups[rules.reading].empty(); ++i) {
     const ring::Token token =
         ring::TokensOf(partitions[i], rules.layouts[rules.reading].partition_bits()).first;
     services[i].is_lost = buckets.loss.Contains(token);
@@ -390,9 +403,10 @@ void JudgeTolerance(const BucketRules& rules, const std::vector<NodeView>& views
       if (!buckets.linearizable && !regions.contains(RegionOfGroup(group))) continue;
       const LiveGroup live{layout, &group};
       for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
+        if (!rules.Uses(partition, layout)) continue;
         const ReplicaSet replicas(rules, peers, buckets, {&live, 1}, partition);
         serving.Lower(replicas.Serving(writable));
-        if (layout == rules.reading) kept.Lower(replicas.Kept(ready));
+        if (layout == rules.ReadBy(partition)) kept.Lower(replicas.Kept(ready));
       }
     }
   }
@@ -402,15 +416,17 @@ void JudgeTolerance(const BucketRules& rules, const std::vector<NodeView>& views
 }
 
 void DescribePlacement(const BucketRules& rules, BucketVerdict* verdict) {
-  const ring::Layout& layout = rules.layouts[rules.reading];
   const BucketClass& buckets = verdict->buckets;
   verdict->shares = SharesOf(rules, buckets);
   if (verdict->is_stored) verdict->region_loss = RegionLoss::kNothing;
   for (const ReplicaGroup::Share& share : verdict->shares) {
     verdict->region_loss = std::max(verdict->region_loss, LossWith(rules, buckets, share.region));
-    if (!buckets.partition) continue;
-    const auto walk = layout.FindRegion(share.region)->Walk(*buckets.partition);
-    for (const ring::MemberIndex member : walk.first(share.replicas)) {
+  }
+  if (!buckets.partition) return;
+  const size_t reading = rules.ReadBy(*buckets.partition);
+  const ring::Layout& layout = rules.layouts[reading];
+  for (const ReplicaGroup& group : buckets.groups[reading]) {
+    for (const ring::MemberIndex member : group.ReplicasOf(layout, *buckets.partition)) {
       verdict->replicas.push_back(layout.member(member).name);
     }
   }
@@ -450,11 +466,11 @@ bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>
   for (const NodeView& view : views) {
     if (IsUp(view, views)) answering.insert(view.member.id);
   }
-  const ring::Layout& layout = rules.layouts[rules.reading];
   for (const BucketClass& buckets : rules.classes) {
-    const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
-    if (groups.empty()) continue;
     for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
+      const ring::Layout& layout = rules.layouts[rules.ReadBy(partition)];
+      const std::vector<ReplicaGroup>& groups = buckets.groups[rules.ReadBy(partition)];
+      if (groups.empty()) continue;
       const auto has_replica = [&](const ReplicaGroup& group) {
         return std::ranges::any_of(
             group.ReplicasOf(layout, partition),

@@ -156,9 +156,13 @@ Json ToJson(const BucketRules& rules) {
   }
   Json classes = Json::array();
   for (const BucketClass& buckets : rules.classes) classes.push_back(ToJson(buckets));
-  return {{"layouts_base64", std::move(layouts)},
-          {"reading", rules.reading},
-          {"buckets", std::move(classes)}};
+  Json json = {{"layouts_base64", std::move(layouts)},
+               {"reading", rules.reading},
+               {"buckets", std::move(classes)}};
+  for (const BucketRules::InUse& each : rules.in_use) {
+    json["in_use"].push_back(Json::array({each.serving, each.former}));
+  }
+  return json;
 }
 
 std::optional<BucketRules> BucketRulesFromJson(const Json& json) {
@@ -174,6 +178,14 @@ std::optional<BucketRules> BucketRulesFromJson(const Json& json) {
       }
     }
     if (rules.reading >= rules.layouts.size()) return std::nullopt;
+    for (const Json& each : json.value("in_use", Json::array())) {
+      const BucketRules::InUse used{each.at(0).get<size_t>(), each.at(1).get<size_t>()};
+      if (std::max(used.serving, used.former) >= rules.layouts.size()) return std::nullopt;
+      rules.in_use.push_back(used);
+    }
+    if (!rules.in_use.empty() && rules.in_use.size() != rules.layouts.front().partition_count()) {
+      return std::nullopt;
+    }
     for (const Json& each : json.at("buckets")) {
       auto buckets = ReadBucketClass(each, rules.layouts);
       if (!buckets) return std::nullopt;

@@ -74,8 +74,23 @@ struct BucketClass {
 
 struct BucketRules {
   std::vector<ring::Layout> layouts = {};  // the live ones, oldest first
-  size_t reading = 0;                      // the index of the layout that reads use
+  size_t reading = 0;                      // the index of the oldest layout that reads use
   std::vector<BucketClass> classes = {};
+  // As ring::PartitionState, in indexes. `former` equals `serving` if there is none.
+  struct InUse {
+    size_t serving = 0;
+    size_t former = 0;
+  };
+  std::vector<InUse> in_use = {};  // by partition; empty if all use the same layouts
+
+  size_t ReadBy(ring::PartitionId partition) const {
+    return in_use.empty() ? reading : in_use[partition.value].serving;
+  }
+  // Whether the partition's writes go to that layout.
+  bool Uses(ring::PartitionId partition, size_t layout) const {
+    return in_use.empty() || layout + 1 == layouts.size() || layout == ReadBy(partition) ||
+           layout == in_use[partition.value].former;
+  }
 };
 
 // The class that names the bucket, or else that of the defaults. Null if names are hidden.

@@ -352,6 +352,13 @@ ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeVi
   if (SpansRegions(views)) verdict.lag = SayLags(DescribeRegions(views));
   if (!rules || rules->classes.empty() || IsLoneAndNotReady(views)) return verdict;
   verdict.buckets = JudgeBuckets(*rules, views);
+  // While partitions read by different layouts, no single layout can stand for any bucket.
+  const auto is_ahead = [&](const BucketRules::InUse& each) {
+    return each.serving != rules->reading;
+  };
+  if (std::ranges::any_of(rules->in_use, is_ahead)) {
+    for (BucketVerdict& each : verdict.buckets) each.buckets.is_standard = false;
+  }
   const uint32_t margin = verdict.health.failures_tolerated;
   RefineSafety(views, rules->layouts.size() > 1, &verdict);
   RefineHealth(views, verdict.health.failures_tolerated != margin, &verdict);

@@ -239,7 +239,10 @@ std::vector<ring::PartitionCoverage> CoverageOfClass(const BucketRules& rules,
   const bool is_spread = of_tables || (buckets.linearizable && !buckets.has_log);
   std::vector<ring::PartitionCoverage> layouts;
   for (size_t i = 0; i < rules.layouts.size(); ++i) {
-    ring::PartitionCoverage& coverage = layouts.emplace_back(&rules.layouts[i]);
+    std::vector<bool> uses(rules.in_use.size());
+    for (uint32_t partition = 0; partition < uses.size(); ++partition)
+      uses[partition] = rules.Uses({partition}, i);
+    ring::PartitionCoverage& coverage = layouts.emplace_back(&rules.layouts[i], std::move(uses));
     for (const ReplicaGroup& group : buckets.groups[i]) {
       ring::PartitionCoverage::Shares shares;
       for (const ReplicaGroup::Share& share : group.shares) shares[share.region] = share.replicas;

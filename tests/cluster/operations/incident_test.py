@@ -4,8 +4,10 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from redis.cluster import RedisCluster
+
 import harness
-from harness import OK, REFUSED, RespError, wait_until
+from harness import OK, REFUSED, RESP, RespError, wait_until
 
 
 class IncidentTest(unittest.TestCase):
@@ -131,16 +133,13 @@ class IncidentTest(unittest.TestCase):
             self.ctl("cluster leave n3 --yes --wait")
             self.assertEqual(subscriber.file.read(), b"")
 
-    def test_a_change_in_progress_is_cancelled_beside_a_dead_member(self):
+    def test_a_change_that_moves_no_replica_ends_beside_a_dead_member(self):
+        self.cluster.wait_for_format(20)
         self.kill(self.n3)
-        for line in ("cluster set-weight n2 300 --yes", "bucket set redis n=4 --yes"):
-            with ThreadPoolExecutor() as pool:
-                waited = pool.submit(self.ctl, line + " --wait", code=REFUSED)
-                wait_until(lambda: len(self.shown("versions")) == 2, "the change to begin")
-                self.ctl("cluster cancel --yes --wait")
-                self.assertIn("is not in effect", waited.result())
+        for line in ("cluster set-weight n2 300", "bucket set redis n=4"):
+            self.ctl(line + " --yes --wait")
             self.await_service()
-        self.assertEqual((self.replica_counts(), {each["weight"] for each in self.shown("members")}), ({3}, {100}))
+        self.assertEqual((self.replica_counts(), {each["weight"] for each in self.shown("members")}), ({3, 4}, {100, 300}))
 
     def test_a_lost_majority_is_given_up_only_on_purpose_and_is_marked(self):
         self.await_service()
@@ -158,32 +157,55 @@ class IncidentTest(unittest.TestCase):
         self.await_service()
 
 
+class RemovedMemberTest(unittest.TestCase):
+    def test_a_cluster_client_reloads_its_slots(self):
+        nodes = self.enterContext(harness.Cluster(3, environment={"EDDY_PARTITIONS": "16"})).nodes
+        client = self.enterContext(RedisCluster(nodes[0].address, RESP))
+        # redis-py 4.3 keeps the role in which it first sees a node, and fails when it loses its only primary.
+        leaver = next(node for node in nodes if node.address != client.get_primaries()[0].host)
+        keys = [f"key{number}" for number in range(30)]
+        self.assertIn(leaver.address, {client.get_node_from_key(key).host for key in keys})
+        self.assertEqual(nodes[0].ctl("cluster", "leave", leaver.name, "--yes", "--wait").returncode, OK)
+        self.assertEqual([client.set(key, "value") for key in keys], [True] * len(keys))
+
+
 class DeadMemberTest(unittest.TestCase):
     """With four members, data can move although one is dead."""
 
-    def test_a_cancellation_does_not_wait_for_it_and_its_removal_begins_at_once(self):
-        cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
-        n1, _, _, n4 = cluster.nodes
+    def setUp(self):
+        self.cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
+        self.n1, _, _, self.n4 = self.cluster.nodes
+        self.cluster.wait_for_format(20)
+        self.n1.put_new({f"key{number}": "value" for number in range(20)})
+        self.n4.kill()
+        wait_until(lambda: [each["reachable"] for each in self.shown("members")].count(False) == 1, "n1 to miss n4")
 
-        def ctl(line):
-            ended = n1.ctl(*line.split())
-            self.assertEqual(ended.returncode, OK, ended)
-            return " ".join((ended.stdout + ended.stderr).decode().split())
+    ctl = IncidentTest.ctl
+    shown = IncidentTest.shown
 
-        def begin(line):
-            ctl(line)
-            wait_until(lambda: all(len(node.admin("cluster.show")["versions"]) == 2 for node in cluster.nodes[:3]), "the change to begin")
+    def test_a_change_that_needs_it_can_be_cancelled(self):
+        for line in ("cluster leave n4 --yes", "bucket set redis n=4 --yes"):
+            with ThreadPoolExecutor() as pool:
+                waited = pool.submit(self.ctl, line + " --wait", code=REFUSED)
+                wait_until(lambda: "for n4, which does not answer" in self.ctl("members", code=None), "the change to wait")
+                self.ctl("cluster cancel --yes --wait")
+                self.assertIn("is not in effect", waited.result())
+        self.assertEqual([each["leaving"] for each in self.shown("members")], [False] * 4)
 
-        n4.kill()
-        wait_until(lambda: [each["reachable"] for each in n1.admin("cluster.show")["members"]].count(False) == 1, "n1 to miss n4")
-        begin("cluster leave n4 --yes")
-        n1.put_new({f"key{number}": "value" for number in range(20)})
-        self.assertIn("Surplus copies from the cancelled change may take disk space until n4 is back", ctl("cluster cancel --yes --wait"))
-        ctl("cluster wait")
+    def test_it_holds_up_only_its_own_partitions_and_no_later_order(self):
+        self.ctl("cluster set-weight n1 30 --yes")
 
-        begin("cluster set-weight n1 200 --yes")
-        self.assertIn("Accepted, but not begun: n2 gets weight 50", ctl("cluster set-weight n2 50 --yes"))
-        self.assertNotIn("not begun: n2", ctl("cluster leave n4 --force --yes"))
+        def awaited():
+            moves = self.shown("moves")
+            return moves and moves["switched"] > 0 and {tuple(each["absent"]) for each in moves["partitions"]} == {("n4",)}
+
+        wait_until(awaited, "the other partitions to switch")
+        for command in ("transfers", "status", "members"):
+            self.assertRegex(self.ctl(command, code=None), r"new replicas: [1-9]\d* of \d+ moving.* for n4, which does not answer")
+        self.assertNotIn("not begun", self.ctl("cluster set-weight n2 50 --yes"))
+        wait_until(lambda: self.shown("versions")[-1] == 3, "the second change to begin")
+        self.ctl("cluster leave n4 --force --yes --wait")
+        self.assertEqual(len(self.shown("versions")), 1)
 
 
 if __name__ == "__main__":

@@ -36,6 +36,17 @@ Json Idle() {
   return said;
 }
 
+TEST(Transfers, SaysWhichPartitionsHaveSwitchedAndForWhomTheOthersWait) {
+  const Json moves = Json::parse(R"({"switched": 5, "partitions": [
+      {"partition": 1, "switched": false, "copying": ["n4"], "absent": []},
+      {"partition": 2, "switched": false, "copying": ["n4"], "absent": ["n2"]},
+      {"partition": 3, "switched": true, "copying": [], "absent": ["n2"]}]})");
+  EXPECT_THAT(DescribeMoves(moves),
+              ElementsAre("Switched to their new replicas: 5 of 7 moving partitions.",
+                          "1 partition waits for the copy on n4.",
+                          HasSubstr("2 partitions wait for n2, which does not answer")));
+}
+
 TEST(Transfers, WhatIsDoneSaysWhatTheRestTakes) {
   const TransferEstimate none = EstimateTransfer({.partitions = 8});
   EXPECT_EQ(none.bytes_left, std::nullopt);

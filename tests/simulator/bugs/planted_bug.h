@@ -143,6 +143,17 @@ enum class PlantedBug : uint16_t {
   kReturnsAtOnce,         // a start into a running cluster brings no penalty
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
+  // Of partitions that move (tests/simulator/bugs/move_bugs.h).
+  kNoFence,              // replicas serve requests of any epoch
+  kFenceInMemory,        // a restart forgets which epochs are refused
+  kCopyBeforeFence,      // a copy counts although its source may still take earlier requests
+  kLeaverSkipped,        // nothing is copied from the replica that leaves
+  kCopyFromOne,          // nothing is copied from the replicas that stay
+  kWritesOldOnly,        // a new replica drops the writes that arrive before its switch
+  kEarlierReportCounts,  // a copy for an earlier target counts for the newest one
+  kAllAcknowledge,       // no partition takes a step while some member is absent
+  kSwitchTogether,       // no partition switches before all can
+  kHintKeepsEpoch,       // a hint is delivered with the epoch of its write
   // Of admin commands (tests/simulator/operator/operator_world.h).
   kOrderUnjudged,         // a change begins whichever members are down
   kForceSkipsCopy,        // a member that answers is removed without a handover
@@ -432,6 +443,16 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "returns-at-once",
                         "beacon-vouches-for-disk",
                         "leave-awaited",
+                        "no-fence",
+                        "fence-in-memory",
+                        "copy-before-fence",
+                        "leaver-skipped",
+                        "copy-from-one",
+                        "writes-old-only",
+                        "earlier-report-counts",
+                        "all-acknowledge",
+                        "switch-together",
+                        "hint-keeps-epoch",
                         "order-unjudged",
                         "force-skips-copy",
                         "cancel-keeps-orders",
@@ -632,7 +653,12 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold,
     PlantedBug::kFilterLooksEmpty,     PlantedBug::kHintOfUndecidedEntry,
     PlantedBug::kHintCountsAsVote,     PlantedBug::kGrowthUnreserved,
-    PlantedBug::kReserveIgnored};
+    PlantedBug::kReserveIgnored,       PlantedBug::kNoFence,
+    PlantedBug::kFenceInMemory,        PlantedBug::kCopyBeforeFence,
+    PlantedBug::kLeaverSkipped,        PlantedBug::kCopyFromOne,
+    PlantedBug::kWritesOldOnly,        PlantedBug::kEarlierReportCounts,
+    PlantedBug::kAllAcknowledge,       PlantedBug::kSwitchTogether,
+    PlantedBug::kHintKeepsEpoch};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

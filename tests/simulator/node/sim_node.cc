@@ -165,8 +165,9 @@ bool SimNode::Start() {
   if (setting_.bug == PlantedBug::kFallbackAtOnce) options.stand_in_after = Duration{};
   if (setting_.bug == PlantedBug::kLeaveAwaited) options.leave_wait = seconds(3600);
   if (setting_.bug == PlantedBug::kSlowAskedFirst) options.slack = seconds(3600);
-  node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
-                                       *std::move(identity), random_.Fork());
+  node_ = std::make_unique<node::Node>(options, buckets_, member_,
+                                       move_bugs_.FirstView(cluster_->View()), *std::move(identity),
+                                       random_.Fork());
   node_->NoRoom(disk_full_);
   if (setting_.plan->seed % 2 == 1) node_->SetKeyEvents(&subscriber_);
   node_->SetLocalReader(
@@ -212,6 +213,8 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   }
   if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
   if (IsOld()) options.newest_format = storage::kCommonFormatMin;
+  options.moves_by_partition =
+      !move_bugs_.NeedsWholeRing() && (life_ > 1 || !setting_.plan->BeginsWithWholeRing());
   if (replaces_) options.replaces = member_.name;
   cluster_ =
       std::make_unique<cluster::Cluster>(std::move(options), member_, identity, random_.Fork());
@@ -546,6 +549,11 @@ void SimNode::OnEvent(const Event& event) {
            .syncing_for = syncing_ ? MachineNow().monotonic - sync_began_at_ : Duration{},
            .syncs = turns_->counters().syncs,
            .last_sync = last_sync_});
+      if (HasTable()) {
+        for (auto& [from, notice] : move_bugs_.MadeUpNotices(*layouts(), id())) {
+          node_->Receive(ProcessNow(), from, std::move(notice));
+        }
+      }
       node_->Tick(ProcessNow());
       server_->Tick();
       stream_bugs_->SetTicking(true);
@@ -595,8 +603,14 @@ void SimNode::ExchangeViews() {
   }
 }
 
+void SimNode::HoldViews(bool holds) {
+  holds_views_ = holds;
+  while (!holds && !views_.empty()) TakeView();
+}
+
 // In their order, whichever event comes first.
 void SimNode::TakeView() {
+  if (holds_views_ || views_.empty()) return;
   News news = std::move(views_.front());
   views_.pop_front();
   if (news.buckets) {

@@ -29,6 +29,7 @@
 #include "storage/store.h"
 #include "storage/turns.h"
 #include "tests/simulator/bugs/log_bugs.h"
+#include "tests/simulator/bugs/move_bugs.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/bugs/region_bugs.h"
 #include "tests/simulator/checkers/hint_checker.h"
@@ -132,6 +133,8 @@ class SimNode {
   gossip::Address address() const { return {member_.doors.host, member_.doors.peer}; }
   uint64_t births() const { return births_; }
   void SlowDisk(bool slow) { disk_slow_ = slow; }
+  // Meanwhile the process votes on layouts, but places its requests by those that it had before.
+  void HoldViews(bool holds);
   void FailSyncs(bool fail) { syncs_fail_ = fail; }
   void HangSyncs(bool hang) { syncs_hang_ = hang; }
   void FailTableRequests(bool fail) { table_requests_fail_ = fail; }  // as TableFaults does
@@ -351,6 +354,7 @@ class SimNode {
   bool IsOld() const {
     return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
   }
+  bool HasTable() const { return layouts() != nullptr && layouts()->table() != nullptr; }
   node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;
@@ -370,6 +374,7 @@ class SimNode {
   Clock clock_;
   std::chrono::milliseconds skew_{};  // of its wall clock besides
   bool disk_slow_ = false;
+  bool holds_views_ = false;
   bool syncs_fail_ = false;
   bool syncs_hang_ = false;
   bool disk_full_ = false;
@@ -425,6 +430,7 @@ class SimNode {
 
   // Of the planted bugs.
   RegionBugs region_bugs_{setting_.bug, setting_.plan, setting_.index};
+  MoveBugs move_bugs_{setting_.bug};
   OutdatedColdReads cold_reads_;
   std::optional<uint64_t> first_counter_;
   std::map<std::string, std::string> stale_records_;

@@ -48,6 +48,7 @@ void SimNode::PlantInIdentity(storage::Identity* identity) {
 
 void SimNode::PlantInReport(cluster::Report* report) const {
   if (layouts() == nullptr) return;
+  if (HasTable()) move_bugs_.PlantInReport(*layouts(), *node_, report);
   if (setting_.bug == PlantedBug::kDrainUnsent) report->emptied_by = layouts()->newest().version();
   if (setting_.bug != PlantedBug::kReportAhead) return;
   report->progress.acked = layouts()->newest().version();
@@ -449,6 +450,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     const ring::Member* const self = layouts()->newest().Find(id());
     if (self != nullptr && self->leaving) return false;
   }
+  if (HasTable()) move_bugs_.PlantInSend(*layouts(), id(), message);
   region_bugs_.PlantInSend(to, message);
   server_->table_bugs().PlantInSend(*message);
   return true;
@@ -482,6 +484,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
       news != nullptr && setting_.bug == PlantedBug::kFormatUntold) {
     news->common_format = 0;
   }
+  if (HasTable()) move_bugs_.PlantInMessage(*layouts(), id(), message);
   PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {

@@ -124,9 +124,10 @@ std::vector<SimNode*> OperatedCluster::Members() const {
 }
 
 std::string OperatedCluster::StateOf(const SimNode& node) {
-  return fmt::format("layouts {} to {}, reads by {}, settings {}",
+  return fmt::format("layouts {} to {}, reads by {}, epoch {}, settings {}",
                      node.layouts()->oldest().version(), node.layouts()->newest().version(),
-                     node.admin().layout().version(), node.settings().version());
+                     node.admin().layout().version(), node.layouts()->epoch(),
+                     node.settings().version());
 }
 
 Result<OperatedCluster::Json> OperatedCluster::Call(SimNode* node, const std::string& call,

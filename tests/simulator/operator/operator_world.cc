@@ -268,6 +268,8 @@ class CarelessOperator {
 
   void Cancel() {
     SimNode* const asked = AnyMember();
+    // Otherwise an earlier change goes on, which may need a member that is down.
+    const bool is_only_change = asked->layouts()->live().size() == 2;
     const auto answer = cluster_.Call(asked, "cluster.cancel");
     if (answer) cluster_.Count("cancellations");
     const uint64_t oldest = asked->layouts()->oldest().version();
@@ -286,7 +288,8 @@ class CarelessOperator {
           cluster_.Wrong("cancel: a change still waits: " + line.dump());
       }
     }
-    if (!answer || answer->at("changes").empty() || asked->layouts()->ReadBySome() != oldest)
+    if (!answer || answer->at("changes").empty() || !is_only_change ||
+        asked->layouts()->ReadBySome() != oldest)
       return;
     const auto former = server::BucketRulesIn(asked->layouts()->oldest(), asked->buckets());
     const auto views = insight::ViewsOf(cluster_.Gather(asked));

@@ -17,6 +17,7 @@
 //           | "wipe" NODE ["as-stranger"] | "start" NODE.. | "pause" NODE "for" TIME
 //           | "clock" NODE ("+"TIME | "-"TIME | "right") | "leap" TIME
 //           | "slow-disk" NODE.. | "quick-disk" NODE..
+//           | "hold-views" NODE.. | "release-views" NODE..    it goes on by the layouts that it has
 //           | "slow-network" NODE.. | "quick-network" NODE..
 //           | "full-disk" NODE.. | "free-disk" NODE.. | "rot" KEY "at" NODE
 //           | "fail" ("get" | "write" | "sync") "at" NODE
@@ -40,6 +41,7 @@
 //           | NODE "is" ("ready" | "starting" | "waiting" | "down")
 //           | NODE "believes" NODE | NODE "knows" count "members" | NODE "knows layout" count
 //           | NODE "knows" count "reshuffled replicas"     that went from one founder to another
+//           | NODE "knows" count "unswitched partitions"   that do not read by the newest layout
 //           | NODE "counts" COUNTER count
 //           | "settled" | "healthy" | "no hints" | "converged" | KEY "is gone"
 //   count   = N | "no" | "at most" N | "at least" N
@@ -109,6 +111,7 @@ struct Condition {
     kMembers,
     kLayout,
     kReshuffled,
+    kUnswitched,
     kCounter,
     kSettled,
     kHealthy,
@@ -182,6 +185,8 @@ struct MachineStep {
     kQuickNetwork,
     kSlowDisk,
     kQuickDisk,
+    kHoldViews,
+    kReleaseViews,
     kFullDisk,
     kFreeDisk,
   };

@@ -128,9 +128,16 @@ Condition ScenarioParser::ParseNodeState(Words& words) {
       condition.count = TakeCount(words);
     } else {
       condition.count = TakeCount(words);
-      const bool reshuffled = words.Accept("reshuffled");
-      condition.kind = reshuffled ? Condition::Kind::kReshuffled : Condition::Kind::kMembers;
-      words.Need(reshuffled ? "replicas" : "members");
+      if (words.Accept("reshuffled")) {
+        condition.kind = Condition::Kind::kReshuffled;
+        words.Need("replicas");
+      } else if (words.Accept("unswitched")) {
+        condition.kind = Condition::Kind::kUnswitched;
+        words.Need("partitions");
+      } else {
+        condition.kind = Condition::Kind::kMembers;
+        words.Need("members");
+      }
     }
   } else if (words.Accept("counts")) {
     condition.kind = Condition::Kind::kCounter;

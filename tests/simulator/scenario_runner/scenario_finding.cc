@@ -48,6 +48,7 @@ Finding ScenarioRun::Find(const Condition& condition) {
       return FindHints(condition);
     case Kind::kMembers:
     case Kind::kLayout:
+    case Kind::kUnswitched:
       return FindLayout(condition);
     case Kind::kReshuffled:
       return FindReshuffled(condition);
@@ -172,9 +173,15 @@ Finding ScenarioRun::FindLayout(const Condition& condition) {
   const NodeIndex node = IndexOfName(condition.node);
   const ring::LayoutHistory* layouts = At(node).layouts();
   if (layouts == nullptr) return {false, fmt::format("{} knows of no cluster", NameOf(node))};
-  const bool members = condition.kind == Condition::Kind::kMembers;
-  const uint64_t number =
-      members ? layouts->newest().members().size() : layouts->newest().version();
+  uint64_t number = layouts->newest().version();
+  if (condition.kind == Condition::Kind::kMembers) number = layouts->newest().members().size();
+  if (condition.kind == Condition::Kind::kUnswitched) {
+    const ring::PartitionTable* const table = layouts->table();
+    if (table == nullptr) return {false, fmt::format("{} knows of no move", NameOf(node))};
+    number = static_cast<uint64_t>(std::ranges::count_if(table->states(), [&](const auto& state) {
+      return state.serving != layouts->newest().version();
+    }));
+  }
   return {condition.count.Admits(number),
           fmt::format("{} knows {}", NameOf(node), Describe(*layouts))};
 }

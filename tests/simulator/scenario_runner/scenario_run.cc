@@ -480,6 +480,10 @@ void ScenarioRun::Do(const MachineStep& step) {
       case What::kQuickDisk:
         node.SlowDisk(step.what == What::kSlowDisk);
         break;
+      case What::kHoldViews:
+      case What::kReleaseViews:
+        node.HoldViews(step.what == What::kHoldViews);
+        break;
       case What::kFullDisk:
       case What::kFreeDisk:
         node.FillDisk(step.what == What::kFullDisk);

@@ -1,168 +1,118 @@
-// What membership and gossip cost in a large cluster. The members are cluster::Cluster alone, with
-// no data, on a network that loses nothing. EDDY_RING_MEMBERS=300 prints the figures for that size.
+// What membership and gossip cost in a large cluster. EDDY_RING_MEMBERS=300 prints the figures for
+// that size.
+#include "tests/simulator/tests/large_ring.h"
+
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
-#include <deque>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "base/check.h"
-#include "node/cluster/cluster.h"
-#include "ring/planner.h"
-#include "wire/codec.h"
-
 namespace eddy::sim {
 namespace {
 
-class LargeRing {
- public:
-  static constexpr std::chrono::milliseconds kStep{50};
+constexpr std::chrono::seconds kGossipRound{30};  // the period of full exchanges
+constexpr std::chrono::minutes kRingChangeMax{10};
 
-  explicit LargeRing(size_t size) {
-    ring::PlanRequest request;
-    for (size_t i = 0; i < size; ++i) request.members.push_back(MemberAt(i));
-    const std::string layouts = ring::LayoutHistory(ring::PlanLayout(request)->layout).Encode();
-    for (size_t i = 0; i < size; ++i) Start(layouts);
-    for (size_t i = 0; i < size; ++i) ConnectToEarlier(i);
-  }
+size_t WantedRingSize(size_t otherwise) {
+  const char* const wanted = std::getenv("EDDY_RING_MEMBERS");  // NOLINT(concurrency-mt-unsafe)
+  return wanted != nullptr ? std::stoul(wanted) : otherwise;
+}
 
-  // Each of these returns when every member knows the result.
-  void Join() {
-    const size_t joiner = members_.size();
-    Start("");
-    Connect(joiner, 0);
-    RunUntil([](const cluster::Cluster& each) { return each.layouts() != nullptr; });
-    ConnectToEarlier(joiner);
-    RunUntil([](const cluster::Cluster& each) { return each.layouts()->oldest().version() == 2; });
-  }
-  void KillLast() {
-    const NodeId dead = members_.back().id();
-    members_.pop_back();
-    RunUntil([&](const cluster::Cluster& each) {
-      const gossip::MemberState* const state = each.swim()->Find(dead);
-      return state != nullptr && state->liveness == gossip::Liveness::kDead;
-    });
-  }
-  void Idle(std::chrono::seconds length) {
-    for (auto steps = length / kStep; steps > 0; --steps) Step();
-  }
-
-  struct Cost {
-    uint64_t bytes = 0;
-    std::chrono::milliseconds time{};
-  };
-  // Since the last call.
-  Cost TakeCost() { return std::exchange(cost_, Cost()); }
-
- private:
-  static ring::Member MemberAt(size_t index) {
-    ring::Member member;
-    member.id = NodeId{1, index};
-    member.name = fmt::format("n{}", index);
-    member.doors.host = std::to_string(index);
-    return member;
-  }
-
-  void Start(const std::string& layouts) {
-    const ring::Member self = MemberAt(members_.size());
-    cluster::Options options;
-    options.cluster = "large";
-    options.founder = false;
-    storage::Identity identity;
-    identity.node = self.id;
-    identity.layouts = layouts;
-    members_.emplace_back(options, self, identity, Random(members_.size() + 1));
-  }
-  void Connect(size_t one, size_t other) {
-    members_[one].PeerUp(now_, members_[other].id());
-    members_[other].PeerUp(now_, members_[one].id());
-    for (const size_t sender : {one, other, one}) Perform(sender);
-  }
-  void ConnectToEarlier(size_t index) {
-    for (size_t other = 0; other < index; ++other) Connect(index, other);
-  }
-
-  template <class Condition>
-  void RunUntil(Condition holds) {
-    for (int steps = 0; !std::ranges::all_of(members_, holds); ++steps) {
-      CHECK(steps * kStep < std::chrono::minutes(5));
-      Step();
-    }
-  }
-  void Step() {
-    now_.monotonic += kStep;
-    now_.wall += kStep;
-    cost_.time += kStep;
-    for (cluster::Cluster& member : members_) {
-      member.Tick(now_);
-      const ring::LayoutHistory* const layouts = member.layouts();
-      if (layouts == nullptr) continue;
-      member.Follow({.progress = {.acked = layouts->newest().version(),
-                                  .synced = layouts->AckedByAll(),
-                                  .reading = layouts->SyncedByAll()}});
-    }
-    for (size_t i = 0; i < members_.size(); ++i) Perform(i);
-  }
-
-  void Perform(size_t index) {
-    cluster::Cluster& member = members_[index];
-    cluster::Effects effects;
-    member.TakeEffects(&effects);
-    for (const storage::StoreVerb& verb : effects.verbs) {
-      member.Complete(now_, {.id = verb.id, .record = std::string()});
-    }
-    for (wire::Send& send : effects.sends) {
-      std::string frame;
-      CHECK(encoder_.AppendPeerMessage(send.message, &frame).has_value());
-      std::move(send).Unfold([&](NodeId to, wire::PeerMessage&& message) {
-        cost_.bytes += frame.size();
-        if (to.low < members_.size())
-          members_[to.low].Receive(now_, member.id(), std::move(message));
-      });
-    }
-    for (const gossip::SendPacket& packet : effects.packets) {
-      cost_.bytes += packet.bytes.size();
-      const size_t to = std::stoul(packet.to.host);
-      if (to >= members_.size()) continue;
-      members_[to].ReceivePacket(now_, {std::to_string(index), packet.to.port}, packet.bytes);
-    }
-  }
-
-  std::deque<cluster::Cluster> members_;
-  wire::Encoder encoder_;
-  Now now_{.monotonic = MonotonicTime() + std::chrono::hours(1),
-           .wall = WallTime() + std::chrono::hours(1)};
-  Cost cost_;
-};
+bool HasSettledWith(const LargeRing& members, size_t size) {
+  const ring::Layout& newest = members.layouts().newest();
+  return newest.version() > 1 && newest.members().size() == size &&
+         std::ranges::none_of(newest.members(), &ring::Member::leaving) &&
+         members.AllAgree([&](const cluster::Cluster& each) {
+           return each.layouts()->oldest().version() == newest.version() && each.orders().empty();
+         });
+}
 
 // Prints the figures, and returns the bytes of the join.
 uint64_t MeasureRing(size_t size) {
-  constexpr std::chrono::seconds kIdle{30};  // gossip's period of full exchanges
-  LargeRing members(size - 1);
-  members.Idle(kIdle);
+  LargeRing members({.members = size - 1});
+  members.Run(kGossipRound);
   members.TakeCost();
-  members.Idle(kIdle);
+  members.Run(kGossipRound);
   const uint64_t idle =
-      members.TakeCost().bytes / (size - 1) / static_cast<uint64_t>(kIdle.count());
-  members.Join();
+      members.TakeCost().bytes / (size - 1) / static_cast<uint64_t>(kGossipRound.count());
+  members.StartJoiner();
+  EXPECT_TRUE(members.RunUntil(kRingChangeMax, [&] { return HasSettledWith(members, size); }));
   const LargeRing::Cost join = members.TakeCost();
-  members.KillLast();
+  members.SetDown({size - 1});
+  EXPECT_TRUE(members.RunUntil(kGossipRound, [&] {
+    return members.AllAgree([&](const cluster::Cluster& each) {
+      const gossip::MemberState* const state = each.swim()->Find(LargeRing::IdOf(size - 1));
+      return state != nullptr && state->liveness == gossip::Liveness::kDead;
+    });
+  }));
   fmt::print("{} members: idle {} B/s each; a join {} kB in all, {} ms; a death known in {} ms\n",
              size, idle, join.bytes / 1000, join.time.count(), members.TakeCost().time.count());
   return join.bytes;
 }
 
+// A thirtieth of the members join and as many leave. A hundredth are down, others every minute.
+// False: that has not ended in time.
+bool MeasureChurn(size_t size, bool moves_by_partition) {
+  constexpr std::chrono::minutes kOutage{1};
+  const size_t changes = std::max<size_t>(size / 30, 1);
+  const size_t absent = std::max<size_t>(size / 100, 1);
+  LargeRing members({.members = size,
+                     .partition_bits = static_cast<unsigned>(std::bit_width(4 * size)),
+                     .moves_by_partition = moves_by_partition});
+  members.Run(std::chrono::seconds(5));
+  members.TakeCost();
+  size_t next_down = 1;
+  const auto change_outage = [&] {
+    std::set<size_t> down;
+    while (down.size() < absent) down.insert(1 + next_down++ % (size - changes - 1));
+    members.SetDown(down);
+  };
+  change_outage();
+  for (size_t i = 0; i < changes; ++i) {
+    members.StartJoiner();
+    members.OrderLeave(size - 1 - i);
+  }
+  bool has_ended = false;
+  for (int outage = 0; !has_ended && outage * kOutage < kRingChangeMax; ++outage) {
+    if (outage > 0) change_outage();
+    has_ended = members.RunUntil(kOutage, [&] { return HasSettledWith(members, size); });
+    if (const ring::PartitionTable* const table = members.layouts().table()) {
+      const auto waits = [&](const ring::PartitionState& state) {
+        return state.serving < members.layouts().newest().version();
+      };
+      fmt::print("minute {}: {} of {} partitions have not switched\n", outage + 1,
+                 std::ranges::count_if(table->states(), waits), table->states().size());
+    }
+  }
+  const LargeRing::Cost cost = members.TakeCost();
+  fmt::print("{} members, {}: {} after {} ms and {} kB\n", size,
+             moves_by_partition ? "by partition" : "all together",
+             has_ended ? "ended" : "not ended", cost.time.count(), cost.bytes / 1000);
+  return has_ended;
+}
+
 TEST(LargeRings, TheTrafficOfAJoinIsAtMostQuadratic) {
-  const char* const wanted = std::getenv("EDDY_RING_MEMBERS");  // NOLINT(concurrency-mt-unsafe)
-  const size_t size = wanted != nullptr ? std::stoul(wanted) : 48;
+  const size_t size = WantedRingSize(48);
   constexpr size_t kBaseSize = 12;
   EXPECT_LE(MeasureRing(size) / (size * size), MeasureRing(kBaseSize) / (kBaseSize * kBaseSize));
+}
+
+TEST(LargeRings, MembersThatStartTogetherSendEachOtherLittle) {
+  constexpr size_t kSize = 64;
+  LargeRing members({.members = kSize});
+  members.Run(std::chrono::seconds(3));
+  EXPECT_LE(members.TakeCost().bytes / (kSize * kSize), 64 << 10);
+}
+
+TEST(LargeRings, MembersComeAndGoWhileSomeAreAlwaysDown) {
+  EXPECT_TRUE(MeasureChurn(WantedRingSize(30), true));
+  // For comparison only, because it need not end.
+  if (WantedRingSize(0) > 0) MeasureChurn(WantedRingSize(0), false);
 }
 
 }  // namespace

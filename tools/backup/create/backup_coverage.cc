@@ -1,5 +1,6 @@
 #include "tools/backup/create/backup_coverage.h"
 
+#include <utility>
 #include <vector>
 
 #include "base/ordered_bucket.h"
@@ -9,8 +10,9 @@ namespace eddy::tools {
 
 ring::PartitionCoverage CoverageOfBuckets(const ring::Layout& layout,
                                           const BucketSettings& settings,
-                                          std::span<const std::string> buckets) {
-  ring::PartitionCoverage coverage(&layout);
+                                          std::span<const std::string> buckets,
+                                          std::vector<bool> uses) {
+  ring::PartitionCoverage coverage(&layout, std::move(uses));
   for (const std::string& bucket : buckets) {
     const auto table = OrderedBucket::Parse(bucket);
     const std::string listed = table ? std::string(ListedParent(table->parent)) : bucket;

@@ -29,7 +29,7 @@ Status RewoundNodes::Add(BackupReader::Directory checkpoint) {
     if (!stored) return std::unexpected(stored.error());
     if (stored->version > settings_.version) settings_ = std::move(*stored);
     if (const auto layouts = ring::LayoutHistory::Decode(then->layouts)) {
-      const std::pair versions(layouts->newest().version(), layouts->oldest().version());
+      const std::pair versions(uint64_t{layouts->epoch()}, layouts->oldest().version());
       if (versions > layout_versions_) {
         layouts_ = then->layouts;
         layout_versions_ = versions;
@@ -74,7 +74,8 @@ uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets
     const auto since_of = [&](const ring::Member& member) { return Since(member.id, buckets); };
     uint64_t earliest = 0;
     for (const ring::Layout& layout : history->live()) {
-      earliest = std::max(earliest, CoverageOfBuckets(layout, properties, buckets)
+      earliest = std::max(earliest, CoverageOfBuckets(layout, properties, buckets,
+                                                      ring::PartitionsUsing(*history, layout))
                                         .EarliestTick(since_of)
                                         .value_or(UINT64_MAX));
     }

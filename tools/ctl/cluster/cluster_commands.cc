@@ -174,6 +174,10 @@ Json UnfinishedChangesOf(const GlobalOptions& global, const ClusterView& view) {
   const Json waiting = shown->value("waiting", shown->value("orders", Json::array()));
   if (!staged.empty()) changes["staged"] = staged;
   if (!waiting.empty()) changes["waiting"] = waiting;
+  const Json leaving = shown->value("leaving", Json::array());
+  if (!leaving.empty()) changes["leaving"] = leaving;
+  const Json moves = shown->value("moves", Json());
+  if (!moves.is_null() && !moves.at("summary").empty()) changes["moving"] = moves.at("summary");
   return changes;
 }
 

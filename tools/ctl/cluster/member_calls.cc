@@ -52,6 +52,20 @@ std::set<std::string> NamesOfUnreachable(const Json& members) {
   return names;
 }
 
+// While partitions move one at a time, an absent member that they do not need is not waited for.
+void NoteAwaitedMembers(const Json& moves, Moving* moving) {
+  for (const Json& partition : moves.at("partitions")) {
+    for (const char* const role : {"copying", "absent"}) {
+      for (const Json& name : partition.at(role)) moving->awaited.insert(name.get<std::string>());
+    }
+  }
+  std::erase_if(moving->unreachable, [&](const std::string& name) {
+    return std::ranges::none_of(moving->awaited, [&](const std::string& awaited) {
+      return ring::MachineOf(awaited) == ring::MachineOf(name);
+    });
+  });
+}
+
 // kUnavailable if no member answers.
 Result<Moving> LookAtMoves(const GlobalOptions& global,
                            const std::vector<client::Address>& addresses) {
@@ -91,9 +105,11 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   // is complete without that, because the former replicas have never stopped taking the writes.
   moving.keeps_surplus = !is_handed_over && is_cancelled && !moving.unreachable.empty();
   moving.settled = moving.settled && (is_handed_over || moving.keeps_surplus);
+  const Json moves = newest->value("moves", Json());
+  if (!moves.is_null()) NoteAwaitedMembers(moves, &moving);
   for (const Json& member : newest->at("members")) {
     const bool done = member.at("reading").get<uint64_t>() == moving.version;
-    if (!done) moving.awaited.insert(member.at("name").get<std::string>());
+    if (!done && moves.is_null()) moving.awaited.insert(member.at("name").get<std::string>());
     moving.settled = moving.settled && done && !member.at("leaving").get<bool>();
   }
   return moving;

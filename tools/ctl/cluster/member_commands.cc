@@ -73,8 +73,14 @@ ExitCode ShowMembers(const GlobalOptions& global) {
     if (has_regions) rows.back().insert(rows.back().begin() + 4, region_of(member));
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
+  for (const Json& line : shown->value("leaving", Json::array()))
+    output.Advice(line.get<std::string>());
   const size_t live = shown->at("versions").size();
-  if (live > 1) {
+  if (const Json moves = shown->value("moves", Json()); !moves.is_null()) {
+    output.Advice(fmt::format(
+        "Rebalancing to layout {}; 'eddyctl cluster wait' waits until it is done.", newest));
+    for (const Json& line : moves.at("summary")) output.Advice(line.get<std::string>());
+  } else if (live > 1) {
     output.Advice(
         fmt::format("Rebalancing to layout {}: writes go to {} layouts and reads use layout {}; "
                     "'eddyctl cluster wait' waits until it is done.",

@@ -45,6 +45,7 @@ struct BucketPlacement {
   // Only if they are not simply the first `n` nodes of that region.
   std::optional<insight::ReplicaGroup> group = {};
   std::optional<ring::Layout> layout = {};  // of `group`
+  bool has_fallbacks = false;               // likewise
 };
 
 BucketPlacement AskBucketPlacement(const GlobalOptions& global, const wire::NodeStatus& status,
@@ -58,15 +59,21 @@ BucketPlacement AskBucketPlacement(const GlobalOptions& global, const wire::Node
     global.output.Note("The node does not tell this user the bucket's n. Assuming 3; -n sets it.");
     return {};
   }
-  const ring::Layout& layout = rules->layouts[rules->reading];
+  const size_t reading =
+      rules->ReadBy(rules->layouts.back().PartitionOf(ring::TokenOf(options.bucket, options.key)));
+  const ring::Layout& layout = rules->layouts[reading];
   const ring::Member* const self = layout.Find(status.node);
   const std::string region = self != nullptr ? layout.RegionOf(*self).name() : "";
-  const std::vector<insight::ReplicaGroup>& groups = bucket->groups[rules->reading];
+  const std::vector<insight::ReplicaGroup>& groups = bucket->groups[reading];
+  if (groups.empty()) return {.n = bucket->n};
   for (const insight::ReplicaGroup& group : groups) {
     const auto own = std::ranges::find(group.shares, region, &insight::ReplicaGroup::Share::region);
     if (own == group.shares.end()) continue;
-    if (group.shares.size() == 1) return {.n = own->replicas};
-    return {.n = own->replicas, .group = group, .layout = layout};
+    if (group.shares.size() == 1 && rules->in_use.empty()) return {.n = own->replicas};
+    return {.n = own->replicas,
+            .group = group,
+            .layout = layout,
+            .has_fallbacks = group.shares.size() == 1};
   }
   return {.n = groups.front().shares.front().replicas, .group = groups.front(), .layout = layout};
 }
@@ -86,6 +93,10 @@ ExitCode ShowKey(const GlobalOptions& global, const RingOptions& options) {
   std::span<const ring::MemberIndex> fallbacks;
   if (placement.group) {
     list = placement.group->ReplicasOf(*layout, partition);
+    if (placement.has_fallbacks) {
+      const std::string& region = placement.group->shares.front().region;
+      fallbacks = layout->FindRegion(region)->Walk(partition).subspan(list.size());
+    }
   } else {
     const auto first = layout->PreferenceList(partition, placement.n);
     list.assign(first.begin(), first.end());
@@ -127,6 +138,7 @@ ExitCode ShowKey(const GlobalOptions& global, const RingOptions& options) {
 Json NamedRing(const Json& ring) {
   Json named = {{"partitions", ring.at("partitions")},
                 {"reading", ring.at("reading")},
+                {"reading_by_partition", ring.value("reading_by_partition", Json::array())},
                 {"layouts", Json::array()}};
   for (const Json& layout : ring.at("layouts")) {
     Json partitions = Json::array();
@@ -197,15 +209,20 @@ void PrintRingSummary(const Output& output, const Json& named, const std::string
 
 void PrintRing(const Output& output, const Json& named) {
   const Json& layouts = named.at("layouts");
+  const Json& serving = named.at("reading_by_partition");
+  const bool are_mixed =
+      std::ranges::any_of(serving, [&](const Json& each) { return each != named.at("reading"); });
   std::vector<std::vector<std::string>> rows = {{"partition"}};
+  if (are_mixed) rows.front().emplace_back("reads use");
   for (const Json& layout : layouts) {
     const auto version = layout.at("version").get<uint64_t>();
-    const bool is_read = version == named.at("reading").get<uint64_t>();
+    const bool is_read = !are_mixed && version == named.at("reading").get<uint64_t>();
     rows.front().push_back(fmt::format("layout {}{}", version, is_read ? " (used for reads)" : ""));
   }
   for (size_t i = 0; i < layouts.at(0).at("partitions").size(); ++i) {
     const Json& first = layouts.at(0).at("partitions").at(i);
     std::vector<std::string> row = {fmt::format("{}", first.at("partition").get<uint64_t>())};
+    if (are_mixed) row.push_back(fmt::format("layout {}", serving.at(i).get<uint64_t>()));
     const Json* before = nullptr;
     for (const Json& layout : layouts) {
       const Json& owners = layout.at("partitions").at(i).at("owners");

@@ -87,7 +87,8 @@ void ElectOp::AskAll(OpContext& context) {
                                           .have = have,
                                           .budget = context.Left(coordination_.deadline),
                                           .as_owner = true,
-                                          .promise = round_});
+                                          .promise = round_,
+                                          .epoch = placement().epoch});
   }
 }
 

@@ -82,11 +82,12 @@ function showLayout() {
   const newest = cluster.versions.at(-1);
   say($('layout-now'), newest === undefined ? '' : newest > reading ? `moving data from version ${reading} to version ${newest}` : `version ${newest}`);
   const waiting = cluster.waiting?.length ? cluster.waiting : cluster.orders;
-  const of = [plan, cluster.versions, cluster.askers, waiting, cluster.members.map((member) => member.name)];
+  const of = [plan, cluster.moves?.summary, cluster.versions, cluster.askers, waiting, cluster.members.map((member) => member.name)];
   render($('staging'), of, () => [
+    cluster.moves?.summary.length > 0 && h('p', {}, cluster.moves.summary.join(' ')),
     waiting.length > 0 && h('p', {}, `Committed, but not begun: ${waiting.join('; ')}.`),
     cluster.askers.length > 0 && h('p', {}, `Waiting to join: ${cluster.askers.join(', ')}.`),
-    (cluster.versions.length === 2 || waiting.length > 0) && h('p', {}, 'To take the change back: ', command('eddyctl cluster cancel')),
+    ((cluster.moves ? !cluster.cancelled : cluster.versions.length === 2) || waiting.length > 0) && h('p', {}, 'To take the change back: ', command('eddyctl cluster cancel')),
     plan && showPlan(plan),
     ...(cluster.members.length === 0 ? [h('p', {}, 'This node has not joined a cluster yet.')] :
       [h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'), stageForm(cluster)])]);

@@ -10,7 +10,8 @@ function showMoves() {
   const moving = [
     ...receivers.map((to) => `${to.to} is receiving data`),
     ...handing.map((giver) => `${giver.node} is handing off partitions that it no longer owns`)];
-  say($('moves'), moving.length ? sentence(moving.join('; ')) :
+  const lines = [...(moving.length ? [sentence(moving.join('; '))] : []), ...(tasks.transfers.moves?.summary ?? [])];
+  say($('moves'), lines.length ? lines.join(' ') :
     news.length ? `No data transfers. ${plural(news.length, 'background task is', 'background tasks are')} running.` : 'No data transfers are running.');
   const bar = (name, done, total, said) => h('li', {}, h('span', {}, name), h('progress', {max: total || 1, value: done, 'aria-label': name}), h('small', {}, said));
   const rows = [

@@ -491,7 +491,7 @@ void RespPipeline::Fail(Place* place, const wire::ClientReply& reply) {
   const bool unknown = reply.error->code == Code::kUnknownOutcome;
   if (!place->error.empty() && (place->unknown || !unknown)) return;
   place->unknown = unknown;
-  const bool starting = reply.error->code == Code::kUnavailable && !front_->Status().ready;
+  const bool starting = reply.error->code == Code::kUnavailable && IsStarting(front_->Status());
   place->error = RespErrorText(reply, starting);
 }
 

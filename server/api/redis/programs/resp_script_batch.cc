@@ -87,7 +87,8 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
     co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
   way.Finish([&](RespWriter* writer) {
     if (!reply.error) return writer->Raw(reply.result);
-    const bool starting = reply.error->code == Code::kUnavailable && !way.front().Status().ready;
+    const bool starting =
+        reply.error->code == Code::kUnavailable && IsStarting(way.front().Status());
     for (size_t i = 0; i < batch->scripts.size(); ++i)
       writer->Error(RespErrorText(reply, starting));
   });

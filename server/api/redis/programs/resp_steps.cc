@@ -82,7 +82,7 @@ bool RespSteps::Way::Failed(const std::vector<wire::ClientReply>& replies) {
 
 bool RespSteps::Way::Failed(const wire::ClientReply& reply) {
   if (reply.error) {
-    const bool starting = reply.error->code == Code::kUnavailable && !front_->Status().ready;
+    const bool starting = reply.error->code == Code::kUnavailable && IsStarting(front_->Status());
     const std::string text = RespErrorText(reply, starting);
     RespIsTemporary(*reply.error) ? TemporaryError(text) : Error(text);
     return true;

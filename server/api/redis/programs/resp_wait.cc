@@ -182,7 +182,7 @@ void RespWait::End(const wire::ClientReply& reply) {
   if (over && reply.error) return client->pipeline->Close();
   if (!over && !is_apart_) client->pipeline->handle().NoteWrite(reply);
   const bool starting =
-      reply.error && reply.error->code == Code::kUnavailable && !front_.Status().ready;
+      reply.error && reply.error->code == Code::kUnavailable && IsStarting(front_.Status());
   if (reply.error && RespIsTemporary(*reply.error)) {
     client->pipeline->handle().NoteFailure(RespErrorText(reply, starting));
   }

@@ -157,8 +157,12 @@ TEST_F(LeadershipOfAKey, StaysWithTheFirstReplicaWhenAllDisksAreFull) {
 }
 
 TEST_F(LeadershipOfAKey, WaitsForCommandsOfTheOlderLayout) {
-  const uint64_t command = BeginCommand(2);
   Become(0, Fitness::kFit, 2);
+  Become(1, Fitness::kFit, 2);
+  DeliverAll();
+  EXPECT_TRUE(Acting().empty());
+  const uint64_t command = BeginCommand(2);  // it does not have the layout yet
+  Become(2, Fitness::kFit, 2);
   DeliverAll();
   EXPECT_TRUE(Acting().empty());
   EndCommand(2, command);

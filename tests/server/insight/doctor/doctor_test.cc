@@ -444,7 +444,7 @@ TEST(Doctor, SeesTwoVersions) {
 TEST(Doctor, SeesALayoutThatMovesAndMembersThatFailTogether) {
   auto nodes = GoodNodes();
   for (NodeFacts& node : nodes) node.view.status->layout_newest = 5;
-  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("streaming to layout 5"));
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("moving to layout 5"));
   nodes = GoodNodes();
   nodes[0].view.member.zone = "z2";
   EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("in only 2 zones"));

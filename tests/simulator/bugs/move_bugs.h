@@ -1,0 +1,44 @@
+// Injected bugs in moving partitions (node/moves/): the wrong rules that the models catch, as
+// changes to what one node sends, receives and reports.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "node/cluster/view.h"
+#include "node/node.h"
+#include "tests/simulator/bugs/planted_bug.h"
+#include "wire/peer_message.h"
+
+namespace eddy::sim {
+
+class MoveBugs {
+ public:
+  explicit MoveBugs(PlantedBug bug) : bug_(bug) {}
+
+  // Whether the bug is in the mechanism that moves all partitions together.
+  bool NeedsWholeRing() const {
+    return bug_ == PlantedBug::kReportAhead || bug_ == PlantedBug::kCancelKeepsLayout;
+  }
+
+  cluster::View FirstView(cluster::View view) const;
+  // These are only for layouts with a table.
+  void PlantInSend(const ring::LayoutHistory& layouts, NodeId self, wire::PeerMessage* message);
+  void PlantInMessage(const ring::LayoutHistory& layouts, NodeId self,
+                      wire::PeerMessage* message) const;
+  void PlantInReport(const ring::LayoutHistory& layouts, const node::Node& node,
+                     cluster::Report* report) const;
+  // What the node hears at every tick, although nobody has said it.
+  std::vector<std::pair<NodeId, wire::MoveNotice>> MadeUpNotices(const ring::LayoutHistory& layouts,
+                                                                 NodeId self) const;
+
+ private:
+  void PlantInNotice(const ring::LayoutHistory& layouts, wire::MoveNotice* notice);
+
+  const PlantedBug bug_;
+  std::set<uint32_t> ever_copied_;
+};
+
+}  // namespace eddy::sim
