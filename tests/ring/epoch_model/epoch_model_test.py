@@ -1,4 +1,4 @@
-"""A model of partitions that move one at a time (docs/internals/decisions/partition-epochs.md).
+"""A model of partitions that move one at a time (docs/internals/decisions/partition-moves.md).
 
 The design is not built yet, and the model shares no code with Eddy. To run more seeds, or to find a
 catching seed after a change of the model, see `explore.py --help`.
