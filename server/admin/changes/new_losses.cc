@@ -98,16 +98,31 @@ std::vector<RemovedReplica> RemovedPendingReplicas(const ring::LayoutHistory& la
   return removed;
 }
 
+// The replicas, and then all that may hold a hint for them.
+std::vector<ring::MemberIndex> SloppyWritersOf(const ring::LayoutHistory& layouts,
+                                               const ring::Layout& layout,
+                                               const std::string& region_name,
+                                               ring::PartitionId partition) {
+  const ring::Layout::Region* const region = layout.FindRegion(region_name);
+  const auto walk = region->Walk(partition);
+  std::vector<ring::MemberIndex> writers(walk.begin(), walk.end());
+  if (layouts.table() == nullptr) return writers;
+  // The layout in which a leaving member was a fallback node ends without waiting for its hints.
+  for (const ring::Member& member : layout.members()) {
+    if (member.leaving && &layout.RegionOf(member) == region)
+      writers.push_back(*layout.IndexOf(member.id));
+  }
+  return writers;
+}
+
 // Every acknowledged write has a quorum in `layout`.
 LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
                         const insight::BucketClass& buckets, const insight::ReplicaGroup& group,
                         ring::PartitionId partition) {
   std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
   const size_t primaries = writers.size();
-  if (buckets.sloppy) {
-    const auto walk = layout.FindRegion(group.shares.front().region)->Walk(partition);
-    writers.assign(walk.begin(), walk.end());
-  }
+  if (buckets.sloppy)
+    writers = SloppyWritersOf(layouts, layout, group.shares.front().region, partition);
   std::set<std::string_view> machines;  // of the primary replicas
   std::set<std::string_view> removed_machines;
   std::set<std::string_view> zones;

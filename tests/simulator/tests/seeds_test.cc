@@ -134,6 +134,13 @@ TEST(PinnedSeeds, CatchUpWhileTheStoresAreBusy) {
   }
 }
 
+TEST(PinnedSeeds, MarkAWriteThatIsLostWithALeavingFallbackNode) {
+  RunOptions options;
+  options.plan.seed = 772'000'294;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
   EXPECT_EQ(RunSeed(760'408'018).violation, "");
 }
