@@ -1,4 +1,4 @@
-// The parts of a node that moving data needs. All of them outlive whoever holds this.
+// The parts of a node that moving data needs. All of them outlive the classes in this folder.
 #pragma once
 
 #include <cstdint>
