@@ -38,8 +38,7 @@ class Resp(harness.RespClient):
         replies = []
         for first in range(0, len(commands), 200):
             batch = commands[first:first + 200]
-            for command in batch:
-                self.send(*command)
+            self.send_together(batch)
             for _ in batch:
                 try:
                     replies.append(self.receive())

@@ -180,8 +180,15 @@ class RespClient:
         self.file = self.socket.makefile("rb")
 
     def send(self, *words):
-        parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
-        self.socket.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
+        self.send_together([words])
+
+    def send_together(self, commands):
+        """In one write, as client libraries do. A database with a log closes a connection whose failed pipeline is still arriving."""
+        def encode(words):
+            parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
+            return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+
+        self.socket.sendall(b"".join(map(encode, commands)))
 
     def receive(self):
         line = self.file.readline()
