@@ -290,7 +290,6 @@ class BucketRoute {
     PartitionService service{.reads = replicas.Reads(vantage_.reached),
                              .writes = replicas.Writes(vantage_)};
     if (!MeetsRegionQuorum(partition)) service.writes = Service::kRefused;
-    if (!ReachesNextRegions(partition)) service.writes = Service::kRefused;
     return service;
   }
 
@@ -311,23 +310,6 @@ class BucketRoute {
       if (same != buckets_.groups[other].end()) groups.push_back({other, &*same});
     }
     return {rules_, peers_, buckets_, groups, partition};
-  }
-
-  // A write also waits for the regions that will serve its client
-  // (node/features/regions/regions.h).
-  bool ReachesNextRegions(ring::PartitionId partition) const {
-    const size_t newest = rules_.layouts.size() - 1;
-    if (newest == reading_ || buckets_.linearizable || buckets_.w_regions > 1) return true;
-    const auto stores = [&](const ReplicaGroup& group) {
-      return ReplicasOf(newest, group, partition).Writes(vantage_) != Service::kRefused;
-    };
-    const std::vector<ReplicaGroup>& next = buckets_.groups[newest];
-    const auto serves_now = [&](const ReplicaGroup& group) {
-      return RegionIdOf(newest, group) == RegionIdOf(reading_, *group_);
-    };
-    const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
-    if (own != next.end()) return serves_now(*own) || stores(*own);
-    return std::ranges::any_of(next, serves_now) || std::ranges::all_of(next, stores);
   }
 
   bool MeetsRegionQuorum(ring::PartitionId partition) const {

@@ -141,6 +141,13 @@ TEST(PinnedSeeds, MarkAWriteThatIsLostWithALeavingFallbackNode) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, ExpectWritesToSucceedWhileABucketsNextRegionIsDown) {
+  RunOptions options;
+  options.plan.seed = 775'001'454;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
   EXPECT_EQ(RunSeed(760'408'018).violation, "");
 }
