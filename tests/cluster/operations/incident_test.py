@@ -169,6 +169,21 @@ class RemovedMemberTest(unittest.TestCase):
         self.assertEqual([client.set(key, "value") for key in keys], [True] * len(keys))
 
 
+class IsolatedMemberTest(unittest.TestCase):
+    def test_a_cluster_client_fetches_its_slots_from_another_node(self):
+        flags = ["--enable-fault-injection", "--shard-port", str(harness.SHARD)]
+        nodes = self.enterContext(harness.Cluster(3, flags=flags, environment={"EDDY_PARTITIONS": "16"})).nodes
+        client = self.enterContext(RedisCluster(nodes[0].address, RESP))
+        first = next(iter(client.nodes_manager.startup_nodes.values()))
+        isolated = next(node for node in nodes if node.address == first.host)
+        isolated.admin("fault.set", rules=[{"peer": node.name, "drop": True} for node in nodes if node is not isolated])
+        for node in nodes:
+            missed = 2 if node is isolated else 1
+            wait_until(lambda: sum(not each["reachable"] for each in node.admin("cluster.show")["members"]) == missed, "the partition")
+        client.nodes_manager.initialize()
+        self.assertNotIn(isolated.address, {node.host for node in client.get_nodes()})
+
+
 class DeadMemberTest(unittest.TestCase):
     """With four members, data can move although one is dead."""
 

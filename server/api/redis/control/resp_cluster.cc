@@ -121,8 +121,10 @@ bool ServesSlots(const RespCall& call) { return RespUnhealthyText(&call.front, 0
 // False: the call has been answered with an error, on which cluster clients ask another node.
 bool MayListSlots(const RespCall& call) {
   const std::string refusal = RespUnhealthyText(&call.front, 0);
-  if (!refusal.empty()) call.Error(refusal);
-  return refusal.empty();
+  if (refusal.empty()) return true;
+  // redis-py 4.3 removes the code, then looks for it in the rest, and otherwise gives up.
+  call.Error(refusal.starts_with("CLUSTERDOWN") ? refusal + " (CLUSTERDOWN)" : refusal);
+  return false;
 }
 
 // Each partition with the first of its walk that is not this node.
