@@ -9,4 +9,7 @@ namespace eddy::cluster {
 // In the note of a layout that takes back a change of members.
 inline constexpr std::string_view kCancellationEntry = "the previous change is cancelled";
 
+// In the orderer of a join that the node has asked for, between its name and the member's.
+inline constexpr std::string_view kAskedItself = " itself, through ";
+
 }  // namespace eddy::cluster

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
+#include "node/cluster/log_entries.h"
 #include "ring/planner.h"
 
 namespace eddy::cluster {
@@ -495,7 +496,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
                                                 "the two, or give each a name of its own",
                                                 Describe(newest, *rival))});
   }
-  const Orderer itself{.by = fmt::format("{} itself, through {}", member.name, self_.name),
+  const Orderer itself{.by = fmt::format("{}{}{}", member.name, kAskedItself, self_.name),
                        .at = context.now.wall};
   if (auto ok = Order({&change, 1}, itself); !ok) {
     Remember(context.now.monotonic, request);

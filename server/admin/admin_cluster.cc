@@ -110,17 +110,18 @@ Json ShowMoves(const ring::Layout& newest, const node::Node& node,
 // Why members that have given up all partitions are still there.
 std::vector<std::string> DescribeEmptyLeavers(const ring::LayoutHistory& layouts,
                                               const node::Node& node) {
-  std::vector<std::string> absent;
+  std::vector<std::string> obstacles;
   for (const ring::Member& member : layouts.newest().members()) {
-    if (member.id != node.id() && !node.Reachable(member.id)) absent.push_back(member.name);
+    const bool is_absent = member.id != node.id() && !node.Reachable(member.id);
+    if (is_absent || (!member.leaving && node.IsFull(member.id))) obstacles.push_back(member.name);
   }
   std::vector<std::string> lines;
   for (const ring::Member& member : layouts.newest().members()) {
-    if (!member.leaving || absent.empty() || layouts.live().size() > 1) continue;
+    if (!member.leaving || obstacles.empty() || layouts.live().size() > 1) continue;
     lines.push_back(
         fmt::format("{} has given up its partitions, and leaves when it has delivered its records "
                     "and hints, which may wait for {}.",
-                    member.name, fmt::join(absent, ", ")));
+                    member.name, fmt::join(obstacles, ", ")));
   }
   return lines;
 }

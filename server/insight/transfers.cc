@@ -75,7 +75,12 @@ Json ReceiverOf(const std::string& name, const Json& said, std::optional<uint64_
           {"sources", said.at("sources")}};
 }
 
-std::string DescribeReceiver(const Json& receiver) {
+bool WaitsForAbsentMember(const Json& moves) {
+  const auto is_held = [](const Json& partition) { return !partition.at("absent").empty(); };
+  return !moves.is_null() && std::ranges::any_of(moves.at("partitions"), is_held);
+}
+
+std::string DescribeReceiver(const Json& receiver, bool is_held) {
   const auto partitions = receiver.at("partitions").get<uint64_t>();
   const auto copied = receiver.at("copied").get<uint64_t>();
   const auto bytes = receiver.at("bytes").get<uint64_t>();
@@ -85,7 +90,7 @@ std::string DescribeReceiver(const Json& receiver) {
       fmt::format("{} {} {} of {} partitions, {} fetched", receiver.at("to").get<std::string>(),
                   left > 0 ? Bar(bytes, bytes + left) : Bar(copied, partitions), copied, partitions,
                   FormatBytes(bytes));
-  if (copied == partitions) return line + "; copied, now being verified";
+  if (copied == partitions) return line + (is_held ? "" : "; copied, now being verified");
   if (bytes_left.is_number()) {
     line += fmt::format(", about {} left", FormatBytes(left));
   }
@@ -201,10 +206,11 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
     }
   }
   if (rows.size() > 1) lines = FormatTable(rows);
+  const Json moves = transfers.value("moves", Json());
   for (const Json& receiver : transfers.at("receivers")) {
-    lines.push_back(DescribeReceiver(receiver));
+    lines.push_back(DescribeReceiver(receiver, WaitsForAbsentMember(moves)));
   }
-  if (const Json moves = transfers.value("moves", Json()); !moves.is_null()) {
+  if (!moves.is_null()) {
     for (std::string& line : DescribeMoves(moves)) lines.push_back(std::move(line));
   }
   for (const Json& giver : transfers.at("handing_over")) {

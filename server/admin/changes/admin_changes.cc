@@ -16,6 +16,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/text.h"
+#include "node/cluster/log_entries.h"
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/changes/change_judge.h"
@@ -588,7 +589,14 @@ AdminAnswer ForceCluster(const AdminSubject& subject, const Json& arguments) {
 
 AdminAnswer ShowLayoutLog(const AdminSubject& subject, const Json& /*none*/) {
   Json made = Json::array();
+  // A new node asks several members to let it join, and each of them notes that.
+  std::set<std::vector<std::string>> joins;
   for (const cluster::LayoutNote& note : subject.cluster.log().notes()) {
+    if (!note.by.contains(cluster::kAskedItself)) {
+      joins.clear();
+    } else if (!joins.insert(note.changes).second) {
+      continue;
+    }
     made.push_back({{"version", note.version},
                     {"at_ms", note.at.time_since_epoch().count()},
                     {"by", note.by},

@@ -38,6 +38,22 @@ class HistoryTest(unittest.TestCase):
                 kinds = {each["kind"] for each in json.load(answer)["events"]}
             self.assertEqual(kinds & {"unwritable", "writable", "recovered"}, {"writable"})
 
+    def test_a_join_is_listed_once_although_several_members_were_asked(self):
+        with harness.Cluster(5, environment={"EDDY_PARTITIONS": "16"}) as cluster:
+            n1, n2, *majority = cluster.nodes
+            for node in majority:
+                node.stop()
+            joiner = cluster.add()
+            joiner.start()
+            harness.wait_until(lambda: all(node.admin("cluster.show")["orders"] for node in (n1, n2)), "both to be asked")
+            for node in majority:
+                node.start()
+            for node in (*majority, joiner):
+                node.wait_ready()
+            self.assertEqual(n1.ctl("cluster", "wait").returncode, harness.OK)
+            changes = [change for made in n1.admin("cluster.history")["made"] for change in made["changes"]]
+            self.assertEqual(changes, ["n6 joins"])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

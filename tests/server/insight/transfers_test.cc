@@ -95,6 +95,14 @@ TEST(Transfers, TellsOfReceiversOfGiversAndOfTheSilent) {
                   "n3 does not answer"));
 }
 
+TEST(Transfers, ACopyThatWaitsForAnAbsentMemberIsNotBeingVerified) {
+  Json merged = MergeTransfers({{"n4", Said(8, 8, 4096)}});
+  EXPECT_THAT(DescribeTransfers(merged), testing::Contains(HasSubstr("being verified")));
+  merged["moves"] = Json::parse(
+      R"({"switched": 7, "partitions": [{"switched": false, "copying": [], "absent": ["n2"]}]})");
+  EXPECT_THAT(DescribeTransfers(merged), testing::Not(testing::Contains(HasSubstr("verified"))));
+}
+
 TEST(Transfers, SaysThatNothingMoves) {
   const Json merged = MergeTransfers({{"n1", Idle()}});
   EXPECT_EQ(merged["moving"], false);

@@ -240,7 +240,7 @@ void PrintCancellation(const Output& output, const Json& plan) {
   for (const std::string& change : listed("withdrawn"))
     output.Line("This withdraws a waiting change: " + change);
   if (!listed("changes").empty() || listed("withdrawn").empty()) {
-    output.Line(fmt::format("Layout {} returns all data to its former replicas: {}",
+    output.Line(fmt::format("Layout {} reverses the latest change: {}",
                             plan.value("version", uint64_t{0}),
                             fmt::join(listed("changes"), ", ")));
   }

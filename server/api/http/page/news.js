@@ -8,7 +8,7 @@ function showMoves() {
   const others = tasks.tasks.filter((task) => !['transfer', 'handover'].includes(task.kind));
   const news = others.filter((task) => !task.recurs);
   const moving = [
-    ...receivers.map((to) => `${to.to} is receiving data`),
+    ...receivers.map((to) => `${to.to} ${to.copied < to.partitions ? 'is receiving data' : 'has copied its partitions'}`),
     ...handing.map((giver) => `${giver.node} is handing off partitions that it no longer owns`)];
   const lines = [...(moving.length ? [sentence(moving.join('; '))] : []), ...(tasks.transfers.moves?.summary ?? [])];
   say($('moves'), lines.length ? lines.join(' ') :
