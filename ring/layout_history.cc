@@ -141,7 +141,7 @@ std::string LayoutHistory::Encode() const {
   return out;
 }
 
-Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes) {
+Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes, std::span<const Layout> known) {
   const auto corrupt = [](std::string_view what) {
     return Fail(Code::kCorruption, fmt::format("not a layout history: {}", what));
   };
@@ -158,7 +158,9 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes) {
   const uint64_t count = reader.Varint();
   if (!reader.ok() || count == 0) return corrupt("its layouts");
   for (uint64_t i = 0; i < count; ++i) {
-    auto layout = Layout::Decode(reader.Bytes());
+    const std::string_view encoded = reader.Bytes();
+    const auto same = std::ranges::find(known, encoded, &Layout::Encode);
+    auto layout = same != known.end() ? Result<Layout>(*same) : Layout::Decode(encoded);
     if (!layout) return std::unexpected(layout.error());
     if (i > 0 && (layout->version() != history.newest().version() + 1 ||
                   layout->origin() != history.origin())) {

@@ -82,7 +82,8 @@ class LayoutHistory {
 
   // history := format(1) count layout{bytes}* progress | format(3) count layout{bytes}* table
   std::string Encode() const;
-  static Result<LayoutHistory> Decode(std::string_view bytes);
+  // A layout that is among `known` is copied, which takes far less than computing its walks.
+  static Result<LayoutHistory> Decode(std::string_view bytes, std::span<const Layout> known = {});
 
   friend bool operator==(const LayoutHistory&, const LayoutHistory&) = default;
 

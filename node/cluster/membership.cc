@@ -584,7 +584,8 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
       (news.log.empty() || news.log == log_told_)) {
     return;
   }
-  auto theirs = LayoutHistory::Decode(news.history);
+  const auto known = history_ ? history_->live() : std::span<const ring::Layout>();
+  auto theirs = LayoutHistory::Decode(news.history, known);
   if (!theirs) return context.counters.Add(Count::kRefusedMalformed);
   const uint64_t settings_known = settings_.now().version() + 1;
   std::optional<Settings> newer;

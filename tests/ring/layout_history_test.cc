@@ -236,6 +236,15 @@ RC_GTEST_PROP(LayoutHistory, IsDecodedFromItsEncodingAndFromNothingElse, (uint64
   }
 }
 
+RC_GTEST_PROP(LayoutHistory, KnownLayoutsDoNotChangeWhatIsDecoded, (uint64_t seed)) {
+  const Life life(seed);
+  const Life other(seed + 1);
+  const std::string bytes = life.views[0].Encode();
+  for (const LayoutHistory& known : {life.views[0], life.views[1], other.views[0]}) {
+    RC_ASSERT((LayoutHistory::Decode(bytes, known.live()) == life.views[0]));
+  }
+}
+
 // --- Changes
 
 TEST(LayoutChange, AReplacedMemberLeavesItsWeightAndZone) {
