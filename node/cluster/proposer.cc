@@ -24,6 +24,8 @@ wire::LayoutBallot Proposer::Begin(MonotonicTime now, const Decided& decided, No
 
 Proposer::Step Proposer::OnVote(MonotonicTime now, NodeId voter, const wire::LayoutVote& vote,
                                 const Decided& decided, Random* random) {
+  // News of the decision can overtake the votes on it, and it must take effect only once.
+  if (version_ < decided.next()) Stop();
   const bool asks = step_ == Step::kPreparing || step_ == Step::kAccepting;
   // A promise that comes late accepts nothing.
   if (!asks || vote.accepts != (step_ == Step::kAccepting) || vote.version != version_ ||

@@ -200,6 +200,26 @@ TEST(LayoutVote, AnAcceptorIsWhatItsRowSays) {
   EXPECT_FALSE(Acceptor::Decode("nonsense").has_value());
 }
 
+// Steps of partitions do not say which decision they are, so they would be applied twice.
+TEST(LayoutVote, AProposerChoosesNothingOnceItHasLearntTheDecision) {
+  ring::PlanRequest request{.partition_bits = 0};
+  request.members.push_back(MemberOf(1));
+  const ring::Layout first = ring::PlanLayout(request)->layout;
+  const NodeId self = MemberOf(1).id;
+  const Decided before{.newest = first, .steps = 0};
+  Random random(1);
+  for (const uint64_t steps : {0U, 1U}) {
+    Proposer proposer;
+    const wire::LayoutBallot ballot = proposer.Begin({}, before, self, 0);
+    wire::LayoutVote vote{.version = ballot.version, .ballot = ballot.ballot, .granted = true};
+    ASSERT_EQ(proposer.OnVote({}, self, vote, before, &random), Proposer::Step::kProposing);
+    proposer.Propose("steps");
+    vote.accepts = true;
+    const auto step = proposer.OnVote({}, self, vote, {.newest = first, .steps = steps}, &random);
+    EXPECT_EQ(step == Proposer::Step::kChosen, steps == 0);
+  }
+}
+
 TEST(LayoutVote, AcceptsNothingThatCouldNotFollow) {
   ring::PlanRequest request{.partition_bits = 2};
   request.members.push_back(MemberOf(1));
