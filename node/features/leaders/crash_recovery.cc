@@ -72,15 +72,22 @@ void CrashRecovery::Tick(OpContext& context) {
 bool CrashRecovery::RollBack(OpContext& context) {
   Operations& operations = node_.operations;
   const MonotonicTime now = context.now.monotonic;
-  const auto has_ended = [&](uint64_t op) { return operations.Find(op) == nullptr; };
-  const bool has_advanced = std::erase_if(rollbacks_, has_ended) > 0;
+  bool has_advanced = false;
+  std::erase_if(rollbacks_, [&](const Rollback& rollback) {
+    if (operations.Find(rollback.op) != nullptr) return false;
+    // A starting node often hears only now that partitions have moved while it was down.
+    if (rollback.epoch != context.ring_epoch) keys_.insert(rollback.key);
+    has_advanced |= rollback.epoch == context.ring_epoch;
+    return true;
+  });
   if (now >= *deadline_) keys_.clear();
   if (has_advanced && !keys_.empty()) deadline_ = now + RecoveryWait(node_.options);
   while (!keys_.empty() && rollbacks_.size() < kRollbacksMax && !operations.full()) {
     std::string key = std::move(keys_.extract(keys_.begin()).value());
     std::vector<PeerIndex> others = OtherReplicasOf(key);
     if (others.empty() || context.journal.MayHaveSingleCopy(storage::BucketIn(key))) continue;
-    const uint64_t op = rollbacks_.emplace_back(operations.NextId());
+    const uint64_t op = operations.NextId();
+    rollbacks_.push_back({.op = op, .epoch = context.ring_epoch, .key = key});
     auto& made = operations.Make<RollbackOp>(op, std::move(key), std::move(others), *deadline_);
     operations.Settle(op, made, made.OnTick(context));
   }

@@ -39,6 +39,12 @@ class CrashRecovery {
   void Tick(OpContext& context);
 
  private:
+  struct Rollback {
+    uint64_t op = 0;
+    ring::Epoch epoch = 0;  // when it began
+    std::string key;
+  };
+
   std::vector<PeerIndex> OtherReplicasOf(const std::string& key) const;
   // True: no key is left.
   bool RollBack(OpContext& context);
@@ -51,7 +57,7 @@ class CrashRecovery {
   std::set<PeerIndex> answered_;
   bool revoked_ = false;
   std::optional<MonotonicTime> deadline_;  // of the present wait
-  std::vector<uint64_t> rollbacks_;
+  std::vector<Rollback> rollbacks_;
 };
 
 }  // namespace eddy::node

@@ -9,9 +9,9 @@ namespace eddy::node {
 bool RollbackOp::OnTick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   if (awaited_.empty()) return false;
-  if (now >= deadline_) return true;
-  if (now < ask_at_) return false;
   if (epoch_ == 0) epoch_ = context.ring_epoch;
+  if (now >= deadline_ || epoch_ != context.ring_epoch) return true;
+  if (now < ask_at_) return false;
   // A replica may not be connected yet, or may refuse for a moment.
   ask_at_ = now + std::chrono::milliseconds(200);
   for (const PeerIndex peer : awaited_) {

@@ -1,6 +1,7 @@
 // Replaces this replica's record of one key by what all other replicas hold together
 // (node/features/leaders/crash_recovery.h). The record stays as it is unless every one of them
-// answers, because a write that this node has acknowledged may have only one other copy.
+// answers, because a write that this node has acknowledged may have only one other copy. It also
+// stays if the ring's epoch changes first, because the key may then have other replicas.
 #pragma once
 
 #include <cstdint>
