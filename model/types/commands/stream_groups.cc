@@ -457,6 +457,12 @@ void ShowClaimed(const Call& call, const Stream& stream, const std::vector<Strea
   }
 }
 
+// For a pending entry whose entry is missing. In a large stream the two are in different records,
+// so the entry may only be on its way here, and dropping the pending entry would lose a job.
+bool MayBeDeleted(const Stream& stream, StreamId id) {
+  return id <= stream.deleted_max() || stream.size() == 0 || id < stream.IdOf(kFirstEntry);
+}
+
 // key group consumer min-idle id ... [option ...]
 void RunXClaim(const Call& call) {
   const auto idle_min = ReadIdleMin(call);
@@ -479,7 +485,7 @@ void RunXClaim(const Call& call) {
     auto pending = group->pending.find(id);
     const bool is_pending = pending != group->pending.end();
     if (stream.Range({id, id}).empty()) {
-      if (!is_pending) continue;
+      if (!is_pending || !MayBeDeleted(stream, id)) continue;
       stream.Remove(pending->second.element);
       group->pending.erase(pending);
       continue;
@@ -539,10 +545,14 @@ void RunXAutoClaim(const Call& call) {
   while (pending != group->pending.end() && looks-- > 0 && count > 0) {
     const StreamId id = pending->first;
     if (stream.Range({id, id}).empty()) {
+      --count;
+      if (!MayBeDeleted(stream, id)) {
+        ++pending;
+        continue;
+      }
       stream.Remove(pending->second.element);
       pending = group->pending.erase(pending);
       deleted.push_back(id);
-      --count;
       continue;
     }
     if (Claim(call, &stream, &pending->second, id, claiming)) {

@@ -408,6 +408,22 @@ void RunStreamJobs(ChunkedReplica* stream, int first, int count) {
   }
 }
 
+TEST(ChunkedKey, AClaimKeepsThePendingEntriesOfAChunkThatHasNotArrived) {
+  for (const Words& claim : {Words{"XCLAIM", "s", "g", "ann", "0", "10"},
+                             Words{"XAUTOCLAIM", "s", "g", "ann", "0", "0"}}) {
+    const ChunkedReplica complete = StreamWithPending(100, kFew);
+    ChunkedReplica behind(2);
+    for (const auto& [chunk, record] : complete.rows) {
+      if (!chunk.starts_with(kEntrySeries)) behind.rows[chunk] = record;
+    }
+    behind.Run(claim);
+    const std::string summary = behind.Run({"XPENDING", "s", "g"});
+    ReplyReader reader(summary);
+    reader.Next();
+    EXPECT_EQ(reader.Next()->number, 100) << claim[0];
+  }
+}
+
 TEST(ChunkedKey, AJobCostsTheSameHoweverManyEntriesArePending) {
   std::map<int, size_t> bytes;
   for (const int pending : {100, 5'120}) {
