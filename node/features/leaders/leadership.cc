@@ -15,6 +15,8 @@ namespace {
 // A node that lacks more members than this is probably starting. Without the limit, the notices of
 // 90 members that start together take gigabytes.
 constexpr size_t kLacksOfStart = 16;
+// After so long, a node that lacks many members is no longer starting, but cut off from them.
+constexpr Duration kStartLasts = std::chrono::seconds(3);
 
 constexpr Duration kNoticeRetryPeriod = std::chrono::milliseconds(100);
 
@@ -381,7 +383,12 @@ void Leadership::AddReports(MonotonicTime now, PeerIndex to, wire::LeaderNotice*
   for (const NodeId lacked : state.heard->reports.front().lacks) {
     const std::optional<PeerIndex> peer = peers_.Find(lacked);
     if (!peer || *peer == kSelf) continue;
-    if (const auto* const report = ReportOf(*peer)) passed_on.push_back(report);
+    const wire::MemberReport* const report = ReportOf(*peer);
+    if (report == nullptr) continue;
+    // All members would send it to all others, and its size grows with the ring too.
+    const bool is_starting = report->lacks.size() > kLacksOfStart &&
+                             now < peers_.UpAt(*peer).value_or(now) + kStartLasts;
+    if (!is_starting) passed_on.push_back(report);
   }
   // The peer is starting, and will soon hear these members themselves.
   if (passed_on.size() > kLacksOfStart) return;

@@ -313,5 +313,26 @@ TEST_F(LeadershipOfAKey, NeverOverlapsInAnyOrderOfEvents) {
   EXPECT_GT(begun, 500u);
 }
 
+TEST(LeadershipOfALargeRing, PassesOnALongReportOnlyOnceItsMemberHasHadTimeToConnect) {
+  const MonotonicTime start{std::chrono::seconds(1)};
+  Peers peers(NodeId{1, 1});
+  Leadership leadership(&peers, 1);
+  const std::vector<PeerIndex> members = {*peers.Meet({1, 2}), *peers.Meet({1, 3})};
+  std::vector<wire::MemberReport> reports = {{.node = {1, 2}, .lacks = {NodeId{1, 3}}},
+                                             {.node = {1, 3}}};
+  for (uint64_t i = 0; i < 100; ++i) reports[1].lacks.push_back({2, i});
+  for (size_t i = 0; i < members.size(); ++i) {
+    peers.Up(members[i], start);
+    leadership.Receive(start, members[i], {.life = 1, .reports = {reports[i]}});
+  }
+  const auto reports_sent_at = [&](MonotonicTime now) {
+    std::vector<wire::Send> sends;
+    leadership.Advance(now, members, &sends);
+    return std::get<wire::LeaderNotice>(sends.at(0).message).reports.size();
+  };
+  EXPECT_EQ(reports_sent_at(start), 1U);
+  EXPECT_EQ(reports_sent_at(start + std::chrono::seconds(3)), 2U);
+}
+
 }  // namespace
 }  // namespace eddy::node
