@@ -135,6 +135,8 @@ void LargeRing::Disconnect(size_t index) {
       members_[one]->node->PeerDown(now_, IdOf(peer));
     }
   }
+  // It has told each connection of the end of the others, and none of them delivers that.
+  Perform(index);
 }
 
 void LargeRing::SetDown(const std::set<size_t>& down) {
@@ -201,7 +203,7 @@ void LargeRing::Send(size_t from, std::vector<wire::Send>* sends) {
     std::string frame;
     CHECK(encoder_.AppendPeerMessage(send.message, &frame).has_value());
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage&& message) {
-      if (down_.contains(to.low)) return;
+      if (down_.contains(from) || down_.contains(to.low)) return;
       cost_.bytes += frame.size();
       receivers_.insert(to.low);
       Member& receiver = *members_[to.low];
