@@ -182,6 +182,7 @@ void DrawRollbacks(Random random, Plan* plan) {
   plan->node.reap_after = milliseconds(random.Between(100, 500));
   // Clocks must differ by less than that, as they do with the real setting.
   plan->clock_skew_max = {};
+  plan->drift_ppm_max = 0;
   // A node that serves before it has heard any other member cannot know that its disk is old.
   plan->node.lease_wait = seconds(30);
   plan->settings_change = plan->replicas_change = false;
