@@ -157,6 +157,15 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
                 "nothing was changed: another layout needs version 0.6 on all members that stay. "
                 "Start and upgrade them, or name them as lost too");
   }
+  // It may know later steps of the partitions, which this layout would take back.
+  for (const ring::Member& member : plan->layout.members()) {
+    const bool is_heard = member.id == self_.id || context.connected.contains(member.id);
+    if (is_heard || history_->table() == nullptr || history_->live().size() == 1) continue;
+    return Fail(Code::kUnavailable,
+                fmt::format("nothing was changed: partitions are moving, and {0} may know more of "
+                            "that than this node. Start {0}, or name it as lost too",
+                            member.name));
+  }
   LayoutNote note{.version = plan->layout.version(), .at = orderer.at, .by = orderer.by};
   for (const LayoutChange& change : changes) {
     note.changes.push_back(Describe(history_->newest(), change) + ", without a vote");

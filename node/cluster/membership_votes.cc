@@ -108,7 +108,13 @@ bool Membership::MayChangeMembers() const {
 
 bool Membership::MayPropose() const {
   if (history_->live().size() == 1) return true;
-  if (history_->table() != nullptr && !history_->IsHalfFull()) return true;
+  if (history_->table() != nullptr && !history_->IsHalfFull()) {
+    // A new address waits, because a cancellation takes back only the latest layout.
+    const auto is_address = [this](const LayoutChange& order) {
+      return order.kind == Kind::kJoin && history_->newest().Find(order.id) != nullptr;
+    };
+    return OwesLayout() || !std::ranges::all_of(Permitted(), is_address);
+  }
   if (history_->live().size() == 2 && OwesLayout() && settings_.now().replicas_from() != 0) {
     return true;
   }
@@ -219,7 +225,12 @@ std::optional<ring::Layout> Membership::NextLayout() const {
 // --- Rows
 
 std::optional<std::string> Membership::NextRow(Row row) {
-  if (row == Row::kVotes) return voting_.NextRow();
+  if (row == Row::kVotes) {
+    // The row holds only the latest vote, so a crash must not take back the decisions before it.
+    const bool has_stored_all =
+        !history_ || (stored_epoch_ >= history_->epoch() && settings_.durable());
+    return has_stored_all ? voting_.NextRow() : std::nullopt;
+  }
   if (row == Row::kLog) {
     if (log_revisions_.stored == log_revisions_.newest || log_writing_) return std::nullopt;
     log_writing_ = log_revisions_.newest;

@@ -37,13 +37,22 @@ class MemberTest : public ::testing::Test {
   void SetUp() override { bench_.GrantLeases(); }
   const LayoutHistory& layouts() { return *bench_.cluster().layouts(); }
   // From another member: the next layout was decided.
-  void HearOf(LayoutChange change) {
+  void HearOf(LayoutChange change, bool moves_by_partition = false) {
     LayoutHistory news = layouts();
     const auto members = ring::MembersAfter(news.newest(), {&change, 1});
     ASSERT_TRUE(members.has_value());
     auto plan = ring::PlanLayout({.members = *members, .previous = &news.newest()});
-    ASSERT_TRUE(plan.has_value() && news.Add(plan->layout).has_value());
+    ASSERT_TRUE(plan.has_value());
+    ASSERT_TRUE(moves_by_partition ? news.Add(ring::Target{.layout = plan->layout})
+                                   : news.Add(plan->layout));
     bench_.Receive(Bench::Peer(2), wire::LayoutNews{.history = NewsOf(news)});
+  }
+  size_t BallotsAfterSomeTurns() {
+    for (int turn = 0; turn < 3; ++turn) {
+      bench_.Sync();
+      bench_.Advance(std::chrono::milliseconds(5));
+    }
+    return bench_.Sent<wire::LayoutBallot>(Bench::Peer(2)).size();
   }
 
   Bench bench_;
@@ -375,6 +384,20 @@ TEST_F(MemberTest, VotesOnlyWhenItsPromiseIsDurable) {
   EXPECT_TRUE(votes[0].granted);
 }
 
+TEST_F(MemberTest, VotesOnlyWhenTheDecisionsBeforeAreDurable) {
+  // The second layout is written only when the first one has been.
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(5)}, true);
+  bench_.Receive(
+      Bench::Peer(2),
+      wire::LayoutBallot{.version = 4, .ballot = {.round = 1, .proposer = Bench::Peer(2)}});
+  for (int syncs = 0; !bench_.HasSent<wire::LayoutVote>(Bench::Peer(2)); ++syncs) {
+    ASSERT_LT(syncs, 3);
+    bench_.Sync();
+  }
+  EXPECT_EQ(bench_.cluster().View().stored_epoch, layouts().epoch());
+}
+
 TEST_F(MemberTest, SaysThatItWritesByANewLayoutOnlyWhenOlderWritesHaveEnded) {
   bench_.Submit(PutOf("k", "v"));
   HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
@@ -393,19 +416,36 @@ TEST_F(MemberTest, SaysThatItWritesByANewLayoutOnlyWhenOlderWritesHaveEnded) {
 TEST_F(MemberTest, WhoLeavesWaitsForAChangeToEndAndWhatIsLostDoesNot) {
   HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
   ASSERT_EQ(layouts().live().size(), 2u);
-  const auto ballots = [&] {
-    for (int turn = 0; turn < 3; ++turn) {
-      bench_.Sync();
-      bench_.Advance(std::chrono::milliseconds(5));
-    }
-    return bench_.Sent<wire::LayoutBallot>(Bench::Peer(2)).size();
-  };
   const LayoutChange self{.kind = LayoutChange::Kind::kRemove, .id = Bench::Self(), .member = {}};
   ASSERT_TRUE(bench_.cluster().Order({&self, 1}).has_value());
-  EXPECT_EQ(ballots(), 0u);
+  EXPECT_EQ(BallotsAfterSomeTurns(), 0u);
   const LayoutChange lost{.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}};
   ASSERT_TRUE(bench_.cluster().Order({&lost, 1}).has_value());
-  EXPECT_GT(ballots(), 0u);
+  EXPECT_GT(BallotsAfterSomeTurns(), 0u);
+}
+
+TEST_F(MemberTest, WhilePartitionsMoveANewAddressWaitsAndAJoinDoesNot) {
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
+  LayoutChange order{
+      .kind = LayoutChange::Kind::kJoin, .id = Bench::Self(), .member = NumberedMember(1)};
+  order.member.doors.host = "127.0.1.1";
+  ASSERT_TRUE(bench_.cluster().Order({&order, 1}).has_value());
+  EXPECT_EQ(BallotsAfterSomeTurns(), 0U);
+  order = {.kind = LayoutChange::Kind::kJoin, .id = Bench::Peer(5), .member = NumberedMember(5)};
+  ASSERT_TRUE(bench_.cluster().Order({&order, 1}).has_value());
+  EXPECT_GT(BallotsAfterSomeTurns(), 0U);
+}
+
+TEST_F(MemberTest, WhilePartitionsMoveAForcedLayoutNeedsAllThatStay) {
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
+  const std::vector<LayoutChange> lost = {
+      {.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(2), .member = {}},
+      {.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}}};
+  const Status refused = bench_.cluster().Force(bench_.now(), lost);
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_THAT(refused.error().text, HasSubstr("Start n4, or name it as lost too"));
+  bench_.PeerUp(Bench::Peer(4));
+  EXPECT_TRUE(bench_.cluster().Force(bench_.now(), lost).has_value());
 }
 
 TEST_F(MemberTest, AForcedLayoutNeedsNobodyAndRemovesOthersAlone) {
