@@ -72,8 +72,11 @@ void PeerNetwork::AimBeacon(MonotonicTime now) {
   if (layouts == nullptr || gossip_.descriptor() < 0) return;
   std::vector<sockaddr_storage> members;
   for (const ring::Member& member : layouts->newest().members()) {
-    const auto address = gossip_.AddressOf({member.doors.host, member.doors.peer});
-    if (address && member.id != self_) members.push_back(*address);
+    const ring::Doors* const doors = transport_.DoorsOf(member.id);
+    if (doors == nullptr || member.id == self_) continue;
+    if (const auto address = gossip_.AddressOf({doors->host, doors->peer})) {
+      members.push_back(*address);
+    }
   }
   if (!beacon_) beacon_.emplace(gossip_.descriptor(), last_round_);
   const auto sealed = [&](BusyWith cause) {

@@ -235,16 +235,18 @@ void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& m
   for (const ring::Member& member : members) {
     if (member.id == options_.hello.node) continue;
     Link& link = FindOrAdd(member.id);
-    const bool moved =
-        link.target.host != member.doors.host || link.target.port != member.doors.peer;
     link.target.name = member.name;
-    link.target.host = member.doors.host;
-    link.target.port = member.doors.peer;
     link.target.node = member.id;
     link.target.is_member = true;
+    ++members_;
+    // An address that gossip has brought since is newer.
+    if (std::exchange(link.listed, member.doors) == member.doors) continue;
+    const bool moved =
+        link.target.host != member.doors.host || link.target.port != member.doors.peer;
+    link.target.host = member.doors.host;
+    link.target.port = member.doors.peer;
     if (moved) link.target.backoff = options_.redial_min;
     if (link.connection == nullptr) link.doors = member.doors;
-    ++members_;
   }
   relay_.KeepOnly([this](NodeId node) { return router_.IsNeighbour(node); });
 }

@@ -235,6 +235,7 @@ class PeerTransport final : private TunnelHost {
     NodeId id;
     Target target;
     ring::Doors doors;
+    std::optional<ring::Doors> listed;  // in the newest layout
     std::optional<ring::Doors> announced;
     std::string gossip_key;
     size_t payload_bytes_max = 0;  // of the largest message that it takes

@@ -267,6 +267,18 @@ TEST_F(PeerTransportTest, FindsAMemberAtTheAddressOfItsSeed) {
   EXPECT_TRUE(Connect(a, b));
 }
 
+TEST_F(PeerTransportTest, KeepsALearntAddressUntilTheLayoutHasAnother) {
+  std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};
+  PeerTransport& transport = *Start(0)->transport;
+  transport.SetCluster(Digest{1, 1}, members);
+  transport.Learn(members[1].id, "127.0.0.2", members[1].doors.peer);
+  transport.SetCluster(Digest{1, 1}, members);
+  EXPECT_EQ(transport.DoorsOf(members[1].id)->host, "127.0.0.2");
+  members[1].doors.host = "127.0.0.3";
+  transport.SetCluster(Digest{1, 1}, members);
+  EXPECT_EQ(transport.DoorsOf(members[1].id)->host, "127.0.0.3");
+}
+
 TEST_F(PeerTransportTest, DeliversMessagesInOrderBothWays) {
   Peer* a = Start(0);
   Peer* b = Start(1);
