@@ -63,7 +63,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       operations_(options_, static_cast<uint32_t>(random_.Next()),
                   [this](const std::string& key) { commands_.room().Change(key); }),
       leases_(quorum_services_, identity.node, std::move(identity.witnessed)),
-      recovery_(services_, identity.resend),
+      recovery_(services_, identity.resend, view.layouts ? view.layouts->epoch() : 0),
       removals_(background.setting(), view_, identity),
       health_(services_,
               {peers, router.leadership(), readiness_, background.mender(), commands_.blocking(),
@@ -268,10 +268,21 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestReply re
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::TreeRequest request) {
-  if (!IsOutdated(request.epoch, ring::PartitionId{request.partition})) {
+  // An old disk may lack records without knowing it, so it must not pass for an undamaged source.
+  const bool may_be_old = !leases_.MayVote() || readiness_.has_outdated_copy();
+  if (!may_be_old && !IsOutdated(request.epoch, ring::PartitionId{request.partition})) {
     return background.Receive(context, from, request);
   }
   context.Send(from, wire::TreeReply{.op = request.op, .question = request.question});
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, wire::CountRequest request) {
+  // A partition that this node has given up would count as empty.
+  if (!layouts_.mover().fence().IsBelowFloor(request.epoch)) {
+    return background.Receive(context, from, std::move(request));
+  }
+  counters.Add(Count::kRefusedOutdated);
+  context.Send(from, wire::CountReply{.op = request.op, .refused = true, .counts = {}});
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::SegmentRequest request) {
@@ -503,6 +514,7 @@ void Node::Core::Tick(Now now) {
   background.Tick(context);
   leases_.Tick(context);
   recovery_.Tick(context);
+  resender_.Tick(now.monotonic);
   budget.Tick(now.monotonic);
   background.Run(context);
   layouts_.BelieveSilentNeighbours(now.monotonic);

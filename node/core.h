@@ -217,6 +217,7 @@ class Node::Core final : public Router {
     layouts_.mover().notices().Receive(from, notice);
   }
   void Handle(OpContext& context, PeerIndex from, wire::TreeRequest request);
+  void Handle(OpContext& context, PeerIndex from, wire::CountRequest request);
   // What is about a partition as a whole.
   template <class Message>
   void Handle(OpContext& context, PeerIndex from, Message message) {

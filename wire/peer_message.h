@@ -223,6 +223,7 @@ struct TreeReply {
   bool is_filling = false;     // the sender is a new replica, and copies the partition itself
   uint32_t question = 0;       // as in the request; 0 from version 0.4
   bool offers_filter = false;  // the sender understands `filter_part` and `spans`
+  bool is_damaged = false;     // the sender may have lost records of the partition
 
   friend bool operator==(const TreeReply&, const TreeReply&) = default;
 };
@@ -286,6 +287,7 @@ struct SegmentReply {
   // Of 256ths of the sender's background rate, for the sake of its clients (Dynamo, section 6.5):
   // whoever copies from it does likewise.
   uint8_t held_back = 0;
+  bool is_damaged = false;  // as in TreeReply, or the page leaves out a corrupt record
 
   friend bool operator==(const SegmentReply&, const SegmentReply&) = default;
 };
@@ -460,7 +462,6 @@ struct MoveNotice {
   ring::Epoch fenced = 0;             // it refuses such requests of others, also after a restart
   uint64_t target = 0;                // the version of the layout that `copied` is for
   std::vector<uint32_t> copied = {};  // partitions, ascending
-  bool has_damage = false;            // it may have lost records, which it is copying back
 
   friend bool operator==(const MoveNotice&, const MoveNotice&) = default;
 };
@@ -489,6 +490,7 @@ struct SweepReply {
 struct CountRequest {
   uint64_t op = 0;
   std::string bucket;
+  ring::Epoch epoch = 0;
 
   friend bool operator==(const CountRequest&, const CountRequest&) = default;
 };

@@ -99,6 +99,7 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
         if (known != before.end() && NameOfTask(*known) == NameOfTask(task)) {
           task.equal_at = known->equal_at;
           task.levelled_at = known->levelled_at;
+          task.was_damaged = known->was_damaged;
           task.asked = known->asked && (task.begins || !task.far);
           const bool is_due = task.far && !known->begins;
           if (!known->under_way && !is_due) task.due = known->due;
@@ -439,6 +440,8 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   const bool is_level = exchange.outcome() == SyncExchange::Outcome::kLevelled ||
                         exchange.outcome() == SyncExchange::Outcome::kFruitless;
   if (task.far && is_level) task.levelled_at = exchange.began_at();
+  if (task.levelled_at == exchange.began_at()) task.was_damaged = exchange.is_peer_damaged();
+  if (task.has_damaged_source()) pause = std::min(pause, kPause * 8);
   if (task.far && is_level && !IsNeeded(task)) {
     pause = PeriodOf(task);
     task.asked = task.asked && task.again;

@@ -48,6 +48,7 @@ class AntiEntropy {
     // another one for each, so that all former owners give their part.
     uint32_t turn = 0;
     std::optional<MonotonicTime> levelled_at;  // since when all that the peer had then is here
+    bool was_damaged = false;                  // the peer then, so it may have had more before
     // Of a source: what it holds from then on is all that was not also written here.
     std::optional<MonotonicTime> counts_from;
     uint64_t records = 0;  // that came from the peer, as a source
@@ -62,6 +63,7 @@ class AntiEntropy {
     MonotonicTime due;
 
     bool is_filled() const { return !source || (counts_from && levelled_at >= counts_from); }
+    bool has_damaged_source() const { return source && was_damaged; }
   };
 
   // `period` zero: only what has to be copied, and what somebody starts.
@@ -86,6 +88,7 @@ class AntiEntropy {
   // are also compared with their owners in these regions.
   void MendFrom(MonotonicTime now, ring::RegionMask regions);
   void EndMend(uint32_t partition);
+  bool IsMending(uint32_t partition) const { return mending_.contains(partition); }
   enum class Mended : uint8_t { kNotYet, kLevel, kNobodyElse };
   // Requires Mend before.
   Mended IsMended(uint32_t partition) const;
@@ -109,7 +112,9 @@ class AntiEntropy {
   // Whether this node is a new replica of such keys, and has not copied them from any source yet.
   bool IsFilling(uint32_t partition, ReplicaCount n) const;
   // What the peer has must come here, whether owners are compared otherwise or not.
-  bool IsNeeded(const Task& task) const { return !task.is_filled() || !IsMended(task); }
+  bool IsNeeded(const Task& task) const {
+    return !task.is_filled() || task.has_damaged_source() || !IsMended(task);
+  }
   // While hints are arriving (node/hinted_handoff/hint_notices.h), this node begins and answers no
   // comparison that may wait. Transfers, the repair of damage and a region's catch-up may not.
   void AwaitHints(bool awaits) { awaits_hints_ = awaits; }
@@ -185,8 +190,7 @@ class AntiEntropy {
   // Adds the sources among these tasks that are no sources any more to `finished_`.
   void NoteFinishedFills(std::span<const Task> before);
   bool Mends(const Task& task) const {
-    return (!task.far || ring::HasRegion(mends_from_, *task.far)) &&
-           mending_.contains(task.partition);
+    return (!task.far || ring::HasRegion(mends_from_, *task.far)) && IsMending(task.partition);
   }
   bool IsMended(const Task& task) const {
     std::optional<MonotonicTime> from;

@@ -48,6 +48,7 @@ void Mender::Found(OpContext& context, const storage::FoundDamage& damage) {
 }
 
 void Mender::Compare(MonotonicTime now, uint32_t partition) {
+  partitions_[partition].versions = setting_.topology.VersionsOf({partition});
   anti_entropy_.Mend(now, partition);
   trees_.Want(now, partition);
 }
@@ -104,7 +105,16 @@ void Mender::Stop() {
 
 void Mender::Follow(MonotonicTime now) {
   Stop();
-  for (const auto& [partition, state] : partitions_) Compare(now, partition);
+  const Topology& topology = setting_.topology;
+  const bool is_new_epoch = std::exchange(epoch_, topology.ring_epoch()) != topology.ring_epoch();
+  for (const auto& [partition, state] : partitions_) {
+    // The steps of other partitions can follow each other faster than this one is compared.
+    if (is_new_epoch && state.versions == topology.VersionsOf({partition})) {
+      trees_.Want(now, partition);
+    } else {
+      Compare(now, partition);
+    }
+  }
 }
 
 }  // namespace eddy::node

@@ -42,7 +42,7 @@ class Mender final : public Activity {
 
   // The store has found something.
   void Found(OpContext& context, const storage::FoundDamage& damage);
-  // The topology has changed: every partition that is damaged is compared anew.
+  // The topology has changed: every damaged partition that this may concern is compared anew.
   void Follow(MonotonicTime now);
   // The node stops.
   void Stop();
@@ -51,6 +51,7 @@ class Mender final : public Activity {
   struct State {
     uint64_t number = storage::Damage::kFromBefore;  // of the damage found last
     uint64_t as_of = 0;                              // of the verb under way; 0: none is
+    Topology::Versions versions;                     // when its comparisons began
   };
 
   uint32_t PartitionOf(uint64_t token) const;
@@ -69,6 +70,7 @@ class Mender final : public Activity {
   std::map<uint32_t, State> partitions_;
   std::set<storage::TokenRange> ranges_;
   bool catches_up_ = false;
+  ring::Epoch epoch_ = 0;  // at the last Follow
 };
 
 }  // namespace eddy::node

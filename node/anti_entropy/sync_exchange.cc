@@ -107,6 +107,7 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
   context.peers.Answered(setting_.peer);
   answer_by_.reset();
   if (!reply.known) return End(Outcome::kUnknownThere);
+  is_peer_damaged_ |= reply.is_damaged;
   if (narrowing_) {
     if (reply.hashes.size() != below_.size()) return GiveUpNarrowing(context);
     narrowing_->Compare(below_, reply.hashes);
@@ -196,6 +197,7 @@ Segment SyncExchange::TakePage() {
 }
 
 void SyncExchange::OnPageRead(OpContext& context, SyncPage::Findings findings) {
+  is_peer_damaged_ |= findings.is_peer_damaged;
   equal_rows_ += findings.equal_rows;
   equal_bytes_ += findings.equal_bytes;
   const size_t rows_before = rows_.size();

@@ -92,6 +92,7 @@ class SyncExchange final : public Errand {
   MonotonicTime began_at() const { return began_at_; }
   bool has_found_difference() const { return any_row_; }
   bool has_met_full_disk() const { return has_met_full_disk_; }  // here
+  bool is_peer_damaged() const { return is_peer_damaged_; }
   bool had_equal_roots() const { return had_equal_roots_; }
   // Both replicas have all that either had at the beginning, and each leaf that differed was being
   // written or has been repaired. Under constant writes, replicas never get closer than that.
@@ -144,6 +145,7 @@ class SyncExchange final : public Errand {
   std::optional<MonotonicTime> recheck_at_;
   bool had_equal_roots_ = false;
   bool peer_is_filling_ = false;
+  bool is_peer_damaged_ = false;
 
   std::optional<Narrowing> narrowing_;  // while it is under way
   bool peer_offers_filter_ = false;

@@ -56,6 +56,7 @@ Progress SyncPage::Compare(OpContext& context, storage::StoreResult ours) {
   std::vector<wire::SegmentRow> theirs = std::move(theirs_.rows);
   read_bytes_ = std::max(BytesOfPage(ours.rows), BytesOfPage(theirs));
   Findings findings;
+  findings.is_peer_damaged = theirs_.is_damaged;
   findings.next = ours.next.empty() ? theirs_.next : ours.next;
   while (!ours.next.empty() && !theirs.empty() && theirs.back().key >= ours.next) theirs.pop_back();
   size_t missing = theirs.size();

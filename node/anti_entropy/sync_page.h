@@ -35,6 +35,7 @@ class SyncPage final : public Errand {
     size_t equal_rows = 0;
     size_t equal_bytes = 0;
     bool is_mostly_missing = false;  // here
+    bool is_peer_damaged = false;
   };
 
   // What a page takes from the budget while it is under way. Its real cost is settled at its end.

@@ -43,6 +43,7 @@ class SyncServer::Tree final : public Errand {
     } else if (result.record) {
       reply.known = true;
       reply.offers_filter = true;
+      reply.is_damaged = server_.anti_entropy_.IsMending(request_.partition);
       reply.same = request_.filter_part == 0 && result.hashes.front() == request_.hash;
       if (!reply.same) reply.hashes.assign(result.hashes.begin() + 1, result.hashes.end());
       reply.subtrees = ByteReader(result.reply).U32();
@@ -67,8 +68,11 @@ class SyncServer::Tree final : public Errand {
 
 class SyncServer::Segment final : public Errand {
  public:
-  Segment(const Activity::Setting& setting, PeerIndex from, wire::SegmentRequest request)
-      : setting_(setting), from_(from), request_(std::move(request)) {}
+  Segment(const SyncServer& server, PeerIndex from, wire::SegmentRequest request)
+      : setting_(server.setting_),
+        anti_entropy_(server.anti_entropy_),
+        from_(from),
+        request_(std::move(request)) {}
 
   void Begin(OpContext& context) {
     const auto tokens = TokensAskedFor(request_, setting_.topology.layout().partition_bits());
@@ -132,7 +136,9 @@ class SyncServer::Segment final : public Errand {
 
   void TakePage(OpContext& context, storage::StoreResult* page) {
     const ReplicaCount n = ReplicaCount::OfTree(request_.n);
+    reply_.is_damaged = anti_entropy_.IsMending(request_.partition);
     for (storage::ScannedRow& row : page->rows) {
+      reply_.is_damaged |= !row.record;
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
       // A range page must not treat the row as absent. No replica agrees with this digest.
@@ -160,6 +166,7 @@ class SyncServer::Segment final : public Errand {
   }
 
   const Activity::Setting& setting_;
+  const AntiEntropy& anti_entropy_;
   const PeerIndex from_;
   const wire::SegmentRequest request_;
   wire::SegmentReply reply_;
@@ -222,7 +229,7 @@ void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::Segment
     context.Send(from, wire::SegmentReply{.op = request.op,
                                           .error = Error{Code::kBusy, "too many operations"}});
   } else {
-    setting_.errands.Begin<Segment>(setting_, from, request).Begin(context);
+    setting_.errands.Begin<Segment>(*this, from, request).Begin(context);
   }
 }
 

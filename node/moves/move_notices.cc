@@ -31,7 +31,6 @@ void MoveNotices::Receive(PeerIndex from, const wire::MoveNotice& notice) {
   Member& known = members_[from.value];
   known.drained = std::max(known.drained, notice.drained);
   known.fenced = std::max(known.fenced, notice.fenced);
-  known.has_damage = notice.has_damage;
   if (notice.target < known.target) return;
   if (std::exchange(known.target, notice.target) < notice.target) known.copied.clear();
   known.copied.insert(notice.copied.begin(), notice.copied.end());

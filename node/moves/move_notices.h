@@ -19,7 +19,6 @@ class MoveNotices {
     ring::Epoch fenced = 0;
     uint64_t target = 0;
     std::set<uint32_t> copied = {};  // for that target
-    bool has_damage = false;
   };
 
   // `topology` outlives this.

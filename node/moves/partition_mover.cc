@@ -62,8 +62,7 @@ void PartitionMover::Tick(OpContext& context, cluster::Report* report) {
   notices_.Tell(context, {.drained = fence_.drained(),
                           .fenced = fence_.fenced(),
                           .target = target_,
-                          .copied = {copied_.begin(), copied_.end()},
-                          .has_damage = parts_.background.mender().any()});
+                          .copied = {copied_.begin(), copied_.end()}});
   ring::PartitionSteps steps = ReadySteps();
   if (!steps.empty() && !ready_since_) ready_since_ = now;
   if (!steps.empty() && !IsTimeToPropose(context, steps)) steps = {};
@@ -100,6 +99,8 @@ void PartitionMover::NoteCopiedOnceDurable(OpContext& context, std::vector<uint3
   Errands& errands = parts_.background.errands();
   if (errands.full()) return;
   awaits_sync_ = true;
+  // The copies hold votes, which a snapshot from before them lacks.
+  parts_.leases.NoteVote();
   // An empty join changes nothing, and is durable when all earlier writes are.
   storage::StoreVerb barrier{
       .id = 0,
@@ -125,6 +126,13 @@ bool PartitionMover::IsWorthWaitingFor(const OpContext& context, PeerIndex sourc
           context.now.monotonic < target_seen_at_ + 2 * fence_.patience());
 }
 
+// An absent replica may have the last copy of what a damaged one has lost.
+bool PartitionMover::NeedsAllSources(uint32_t partition, ReplicaCount n) const {
+  return std::ranges::any_of(
+      parts_.background.anti_entropy().TasksOf(partition, n),
+      [](const AntiEntropy::Task& task) { return task.is_filled() && task.has_damaged_source(); });
+}
+
 bool PartitionMover::HasCopied(const OpContext& context, uint32_t partition, ReplicaCount n) const {
   const AntiEntropy& anti_entropy = parts_.background.anti_entropy();
   std::vector<PeerIndex> given = {kSelf};
@@ -139,9 +147,7 @@ bool PartitionMover::HasCopied(const OpContext& context, uint32_t partition, Rep
       lacks_one = true;
     }
   }
-  // The absent replica may have the last copy of what a damaged one has lost.
-  const auto has_damage = [&](PeerIndex source) { return notices_.Of(source).has_damage; };
-  if (lacks_one && std::ranges::any_of(given, has_damage)) return false;
+  if (lacks_one && NeedsAllSources(partition, n)) return false;
   return IsCovered(topology().CopyOf({partition}, n),
                    [&](PeerIndex source) { return std::ranges::count(given, source) > 0; });
 }
@@ -223,7 +229,8 @@ NodeMoves PartitionMover::Describe(const Peers& peers) const {
         if (!is_up(replica)) moving.absent.insert(peers.IdOf(replica));
       }
       for (const PeerIndex replica : change.from) {
-        if (is_up(replica) || !topology().IsMember(replica) || IsCovered(change, is_up)) continue;
+        if (is_up(replica) || !topology().IsMember(replica)) continue;
+        if (IsCovered(change, is_up) && !NeedsAllSources(partition, change.n)) continue;
         moving.absent.insert(peers.IdOf(replica));
       }
     }

@@ -67,6 +67,7 @@ class PartitionMover {
   void ReviewCopies(OpContext& context);
   void NoteCopiedOnceDurable(OpContext& context, std::vector<uint32_t> partitions);
   bool HasCopied(const OpContext& context, uint32_t partition, ReplicaCount n) const;
+  bool NeedsAllSources(uint32_t partition, ReplicaCount n) const;
   bool IsWorthWaitingFor(const OpContext& context, PeerIndex source) const;
   bool IsReady(uint32_t partition, const Move& move) const;
   ring::PartitionSteps ReadySteps() const;

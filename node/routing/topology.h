@@ -57,6 +57,18 @@ class Topology {
   bool IsSettled(ring::PartitionId partition) const {
     return in_use_.empty() ? settled() : in_use_[partition.value].former + 1 == live_.size();
   }
+  // Of the layouts that take a partition's writes, and of the one that its reads use.
+  struct Versions {
+    uint64_t oldest = 0;
+    uint64_t serving = 0;
+    uint64_t newest = 0;
+
+    friend bool operator==(const Versions&, const Versions&) = default;
+  };
+  Versions VersionsOf(ring::PartitionId partition) const {
+    return {live_[in_use_.empty() ? 0 : in_use_[partition.value].former].layout.version(),
+            ReadBy(partition).layout.version(), newest().version()};
+  }
 
   // The other members of the newest layout, whether they can be reached or not.
   std::span<const PeerIndex> others() const { return others_; }

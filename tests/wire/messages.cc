@@ -275,6 +275,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                       op % 2 == 0,
                       static_cast<uint32_t>(op % 7)};
       reply.offers_filter = op % 3 == 0;
+      reply.is_damaged = op % 5 == 0;
       const size_t hashes = random->Chance(1, 2) ? kTreeFan : 0;
       for (size_t i = 0; i < hashes; ++i) reply.hashes.push_back(MakeDigest(random));
       return reply;
@@ -375,7 +376,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 27:
       return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
     case 28:
-      return CountRequest{op, MakeBytes(random, 1, 64)};
+      return CountRequest{op, MakeBytes(random, 1, 64), static_cast<uint32_t>(op % 7)};
     case 29:
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
     case 30:
@@ -426,8 +427,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         static_cast<uint32_t>(op % 7),
                         static_cast<uint32_t>(op % 5),
                         op % 11,
-                        {1, 2, static_cast<uint32_t>(op % 64 + 3)},
-                        op % 2 == 0};
+                        {1, 2, static_cast<uint32_t>(op % 64 + 3)}};
     case 40:
       return HintNotice{op, op % 2 == 0};
     case 38: {
@@ -460,7 +460,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                          {},
                          MakeBytes(random, 0, 500),
                          random->Chance(1, 2),
-                         static_cast<uint8_t>(random->Below(256))};
+                         static_cast<uint8_t>(random->Below(256)),
+                         op % 5 == 0};
       const uint64_t rows = random->Chance(1, 50) ? kSegmentRowsMax : random->Below(4);
       for (uint64_t i = 0; i < rows; ++i) {
         reply.rows.push_back({MakeBytes(random, 1, 300), MakeDigest(random),

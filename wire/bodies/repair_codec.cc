@@ -28,7 +28,8 @@ Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& repl
   const auto flat_hashes = hashes.empty() ? Offset<flatbuffers::Vector<const flat::Digest*>>()
                                           : builder->CreateVectorOfStructs(hashes);
   return flat::CreateTreeReply(*builder, reply.known, reply.same, flat_hashes, reply.subtrees,
-                               reply.is_filling, reply.question, reply.offers_filter);
+                               reply.is_filling, reply.question, reply.offers_filter,
+                               reply.is_damaged);
 }
 
 Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentRequest& request) {
@@ -58,7 +59,8 @@ Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply
       });
   const auto next = ToBytes(builder, reply.next);
   const auto error = ToError(builder, reply.error);
-  return flat::CreateSegmentReply(*builder, error, rows, next, reply.durable, reply.held_back);
+  return flat::CreateSegmentReply(*builder, error, rows, next, reply.durable, reply.held_back,
+                                  reply.is_damaged);
 }
 
 Offset<flat::QuietRequest> ToBody(FlatBufferBuilder* builder, const QuietRequest& request) {
@@ -99,8 +101,7 @@ Offset<flat::HintNotice> ToBody(FlatBufferBuilder* builder, const HintNotice& no
 
 Offset<flat::MoveNotice> ToBody(FlatBufferBuilder* builder, const MoveNotice& notice) {
   const auto copied = builder->CreateVector(notice.copied);
-  return flat::CreateMoveNotice(*builder, notice.drained, notice.fenced, notice.target, copied,
-                                notice.has_damage);
+  return flat::CreateMoveNotice(*builder, notice.drained, notice.fenced, notice.target, copied);
 }
 
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
@@ -115,7 +116,7 @@ Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& re
 
 Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request) {
   const auto bucket = ToBytesAlways(builder, request.bucket);
-  return flat::CreateCountRequest(*builder, bucket);
+  return flat::CreateCountRequest(*builder, bucket, request.epoch);
 }
 
 Offset<flat::CountReply> ToBody(FlatBufferBuilder* builder, const CountReply& reply) {
@@ -149,7 +150,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
                   .subtrees = flat.subtrees(),
                   .is_filling = flat.is_filling(),
                   .question = flat.question(),
-                  .offers_filter = flat.offers_filter()};
+                  .offers_filter = flat.offers_filter(),
+                  .is_damaged = flat.is_damaged()};
   const size_t count = flat.hashes() == nullptr ? 0 : flat.hashes()->size();
   if (count != 0 && (!std::has_single_bit(count) || count < kTreeFan / 2 || count > kTreeLeaves ||
                      !IsAligned(*flat.hashes()))) {
@@ -204,7 +206,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
                      .rows = {},
                      .next = std::string(FromBytes(flat.next())),
                      .durable = flat.durable(),
-                     .held_back = flat.held_back()};
+                     .held_back = flat.held_back(),
+                     .is_damaged = flat.is_damaged()};
   if (Status status = FromError(flat.error(), &reply.error); !status) {
     return std::unexpected(status.error());
   }
@@ -278,11 +281,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::MoveNotice& flat) {
-  MoveNotice notice{.op = op,
-                    .drained = flat.drained(),
-                    .fenced = flat.fenced(),
-                    .target = flat.target(),
-                    .has_damage = flat.has_damage()};
+  MoveNotice notice{
+      .op = op, .drained = flat.drained(), .fenced = flat.fenced(), .target = flat.target()};
   if (flat.copied() == nullptr) return notice;
   if (flat.copied()->size() > ring::kSlots) return Malformed("move notice");
   notice.copied.assign(flat.copied()->begin(), flat.copied()->end());
@@ -305,7 +305,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat) {
-  return CountRequest{.op = op, .bucket = std::string(FromBytes(flat.bucket()))};
+  return CountRequest{
+      .op = op, .bucket = std::string(FromBytes(flat.bucket())), .epoch = flat.epoch()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountReply& flat) {

@@ -22,6 +22,7 @@ void CrashRecovery::PeerUp(const OpContext& context, PeerIndex peer) {
   };
   if (active_ || std::ranges::none_of(context.journal.stranded(), is_shared)) return;
   active_ = true;
+  epoch_ = context.ring_epoch;
   keys_ = context.journal.stranded();
   lives_ = {context.journal.life()};
 }
@@ -50,10 +51,14 @@ std::vector<PeerIndex> CrashRecovery::OtherReplicasOf(const std::string& key) co
 void CrashRecovery::Tick(OpContext& context) {
   if (!active()) return;
   if (!deadline_) deadline_ = context.now.monotonic + RecoveryWait(node_.options);
+  const auto has_answered = [&](PeerIndex peer) { return answered_.contains(peer); };
   const auto is_cleared = [&](const std::string& key) {
+    // A replica that has gained the key since does not know what the former ones have revoked.
+    if (epoch_ != context.ring_epoch) {
+      return std::ranges::all_of(node_.topology.neighbours(), has_answered);
+    }
     const std::vector<PeerIndex> others = OtherReplicasOf(key);
-    return others.empty() ||
-           std::ranges::any_of(others, [&](PeerIndex peer) { return answered_.contains(peer); });
+    return others.empty() || std::ranges::any_of(others, has_answered);
   };
   const bool done =
       revoked_ ? RollBack(context)

@@ -25,11 +25,13 @@ namespace eddy::node {
 
 class CrashRecovery {
  public:
-  CrashRecovery(const Services& services, const storage::ResendRows& rows)
+  // `epoch`: of the layouts on the disk.
+  CrashRecovery(const Services& services, const storage::ResendRows& rows, ring::Epoch epoch)
       : node_(services),
         rows_(rows.journal_rows),
         lives_(rows.journal_lives),
         keys_(rows.journal_keys),
+        epoch_(epoch),
         active_(!rows_.empty()) {}
 
   bool active() const { return active_; }
@@ -53,6 +55,7 @@ class CrashRecovery {
   std::vector<std::string> rows_;
   std::set<uint64_t> lives_;
   std::set<std::string> keys_;  // that are not rolled back yet
+  ring::Epoch epoch_;           // when this node last knew their replicas
   bool active_;
   std::set<PeerIndex> answered_;
   bool revoked_ = false;

@@ -50,9 +50,16 @@ void Resender::Recover(OpContext& context, LostWrite&& lost) {
   if (!topology.IsKnown(lost.leader)) {
     return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
   }
+  const ring::Token token = ring::TokenOf(request.bucket, request.key);
+  // The batch may have reached only a former replica, so nothing may be revoked. The leader may
+  // have heard of the change later than this node.
+  Tick(context.now.monotonic);
+  if (moves_.HasChangedSince(topology.layout().PartitionOf(token),
+                             lost.sent_at - node_.options.deadline_default)) {
+    lost.write.routing.leader_life = 0;
+  }
   const auto placed =
-      topology.PlaceIn(topology.RegionOf(lost.leader), ring::TokenOf(request.bucket, request.key),
-                       bucket, request.quorum);
+      topology.PlaceIn(topology.RegionOf(lost.leader), token, bucket, request.quorum);
   Operations& operations = node_.operations;
   if (!placed || operations.full()) {
     return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
@@ -65,6 +72,10 @@ void Resender::Recover(OpContext& context, LostWrite&& lost) {
 void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeRequest&& request) {
   Operations& operations = node_.operations;
   if (operations.full()) return context.counters.Add(Count::kRefusedBusy);
+  // The batch may have reached only a new replica, which the sender does not know to ask. Without
+  // the leader's life, nothing is revoked.
+  const ring::PartitionTable* const table = node_.view.layouts->table();
+  if (table != nullptr && request.epoch < table->target_epoch()) request.life = 0;
   const uint64_t op = operations.NextId();
   auto& made = operations.Make<ServedOutcome>(op, from, std::move(request));
   operations.Settle(op, made, made.Begin(context));

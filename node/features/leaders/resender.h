@@ -8,6 +8,7 @@
 // Part of the node, on its thread.
 #pragma once
 
+#include "node/features/leaders/recent_moves.h"
 #include "node/inbox.h"
 #include "node/services.h"
 
@@ -28,11 +29,13 @@ class Resender {
   void Receive(OpContext& context, const wire::FailureNotice& notice);
   // Call it before anything is sent to another leader of that peer's keys.
   void PeerDown(OpContext& context, PeerIndex peer);
+  void Tick(MonotonicTime now) { moves_.Follow(now, node_.topology); }
 
  private:
   void Recover(OpContext& context, LostWrite&& lost);
 
   const Services node_;
+  RecentMoves moves_;
 };
 
 }  // namespace eddy::node

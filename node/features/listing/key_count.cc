@@ -39,6 +39,8 @@ Progress KeyCount::Begin(OpContext& context) {
   const Topology& topology = setting_.topology;
   const ReplicaCount n = setting_.buckets.Find(bucket_).replicas();
   const ring::TokenRange tokens = TokensOfBucket(bucket_);
+  epoch_ = topology.ring_epoch();
+  partitions_.clear();
   const uint32_t last = topology.layout().PartitionOf(tokens.last).value;
   for (uint32_t number = topology.layout().PartitionOf(tokens.first).value; number <= last;
        ++number) {
@@ -63,7 +65,7 @@ Progress KeyCount::AskAll(OpContext& context) {
       context.effects.verbs.push_back(CountVerbOf(context, bucket_));
       context.effects.verbs.back().id = id();
     } else {
-      context.Send(replica, wire::CountRequest{.op = id(), .bucket = bucket_});
+      context.Send(replica, wire::CountRequest{.op = id(), .bucket = bucket_, .epoch = epoch_});
     }
   }
   return awaited_.empty() ? Decide(context) : Progress::kUnderWay;
@@ -165,6 +167,8 @@ Progress KeyCount::Decide(OpContext& context) {
     return !awaited_.empty() && patient ? Progress::kUnderWay : Progress::kDone;
   }
   if (may_wait && !awaited_.empty()) return Progress::kUnderWay;
+  // Replicas refuse to count for an epoch before partitions moved.
+  if (may_wait && epoch_ != setting_.topology.ring_epoch()) return Begin(context);
   if (may_wait && verdict.counting && aim_ == Aim::kKeys)
     return patient ? Progress::kUnderWay : AskAll(context);
   counted_.incomplete =

@@ -96,6 +96,7 @@ class KeyCount final : public Errand {
   NodeId trusted_;
 
   std::vector<Partition> partitions_;
+  ring::Epoch epoch_ = 0;  // of their replicas
   size_t rounds_ = 0;
   MonotonicTime asked_at_;
   std::vector<PeerIndex> awaited_;

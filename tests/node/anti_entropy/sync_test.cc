@@ -524,6 +524,27 @@ TEST_P(Mending, WaitsForEveryOtherOwner) {
   EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0u);
 }
 
+TEST_P(Mending, KeepsItsProgressWhileOtherPartitionsSwitch) {
+  ring::LayoutHistory news(bench_.layout());
+  const auto plan =
+      ring::PlanLayout({.members = bench_.layout().members(), .previous = &bench_.layout()});
+  ASSERT_TRUE(news.Add(ring::Target{.layout = plan->layout}));
+  bench_.Receive(Bench::Peer(2), wire::LayoutNews{.history = news.Encode()});
+  StoreEverywhere(50);
+  Rot("k7");
+  bench_.PeerDown(Bench::Peer(3));
+  EXPECT_TRUE(AskedFor("k7").error);
+  Settle();
+
+  bench_.PeerDown(Bench::Peer(2));
+  bench_.PeerUp(Bench::Peer(3));
+  news.Apply({.unchanged = {bench_.layout().PartitionOf(ring::TokenOf("b", "k7")).value ^ 1}});
+  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = news.Encode()});
+  ASSERT_EQ(bench_.cluster().layouts()->steps(), 1U);
+  Settle();
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0U);
+}
+
 TEST_P(Mending, WhatNobodyElseHasIsGone) {
   StoreEverywhere(50);
   Settle();
@@ -556,6 +577,30 @@ TEST_P(Mending, TheScrubFindsWhatNobodyReads) {
 
 INSTANTIATE_TEST_SUITE_P(WithAndWithoutAntiEntropy, Mending,
                          ::testing::Values(Duration(seconds(10)), Duration{}));
+
+TEST(MendingAnOldDisk, AnswersNoComparisonBeforeItsDamageIsMarked) {
+  Bench bench;
+  const uint64_t boot = bench.Sent<wire::LeaseAnnouncement>(Bench::Peer(2)).at(0).boot;
+  const auto ask = [&] {
+    bench.Receive(Bench::Peer(3), wire::TreeRequest{.op = 5, .partition = 0, .n = kN});
+    return bench.Sent<wire::TreeReply>(Bench::Peer(3)).at(0);
+  };
+  const auto settle = [&] {
+    for (int turn = 0; turn < 1000; ++turn) {
+      bench.Advance(milliseconds(5));
+      bench.Sync();
+    }
+  };
+  settle();
+  ASSERT_TRUE(ask().known);
+  bench.Receive(Bench::Peer(2), wire::LeaseAnswer{.op = ~boot, .witnessed_end = 9});
+  EXPECT_FALSE(ask().known);
+  bench.Sync();
+  const wire::TreeReply marked = ask();
+  EXPECT_TRUE(!marked.known || marked.is_damaged);
+  settle();
+  EXPECT_TRUE(ask().is_damaged);
+}
 
 TEST(MendingAlone, WhereThereIsNobodyElseABadRecordStaysAnErrorAndTheOthersAreServed) {
   NodeOptions options;
