@@ -148,6 +148,23 @@ TEST_F(VotedStoreTest, ALeaderChangesTheKeyWithoutAskingAgain) {
   EXPECT_EQ(DecodeRecord(held_)->siblings().front().value, "abc");
 }
 
+// A script has run on what the election found, so its result fits no other record.
+TEST_F(VotedStoreTest, RefusesTheFirstChangeOfARoundIfRepairHasBroughtALaterRecord) {
+  const Round earlier{5, {kPeer, 1}};
+  const std::string later = EncodeVoted({{earlier, 2}, earlier, RecordWith(2, "later")});
+  Promise(kOurs);
+  StoreVerb repair{.id = 2, .key = kKey, .action = JoinVerb{.record = later}, .background = true};
+  std::vector<StoreResult> results;
+  ASSERT_TRUE(store_->Execute(&repair, Tier::kDisk, &results));
+  Settle();
+  EditVerb first = Command({"APPEND", "!"}, kOurs);
+  first.others = {EncodeVoted({{earlier, 1}, kOurs, RecordWith(1, "elected")})};
+  EXPECT_THAT(Brief(Execute(3, first)), ElementsAre("3 applied busy"));
+  first = Command({"APPEND", "!"}, kOurs);
+  first.others = {later};
+  EXPECT_THAT(Brief(Execute(4, first)), ElementsAre("4 applied"));
+}
+
 TEST_F(VotedStoreTest, ATransactionHoldsTheKeyAsItHasSeenIt) {
   Promise(kOurs);
   EditVerb set = Command({"SET", "a"}, kOurs);
