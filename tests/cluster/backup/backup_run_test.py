@@ -237,6 +237,20 @@ class MissingNodesTest(RunCase):
         self.assertEqual(self.backup(n1, "create")["without"], ["n3"])
         self.assertEqual(self.backup(n1, "list")["partial"], [])
 
+    def test_a_node_that_joins_before_the_cut_is_included(self):
+        cluster = self.enterContext(Cluster(2))
+        n1 = cluster.nodes[0]
+
+        def join(_request):
+            if len(cluster.nodes) == 2:
+                cluster.add().start()
+                cluster.nodes[2].wait_ready()
+                done(n1.ctl("cluster", "wait"))
+
+        self.use_s3().fault = join
+        self.assertEqual([node["name"] for node in self.backup(n1, "create")["nodes"]], ["n1", "n2", "n3"])
+        self.assertEqual(self.backup(n1, "list")["partial"], [])
+
     def replace(self, asked, node):
         node.kill()
         shutil.rmtree(node.directory)

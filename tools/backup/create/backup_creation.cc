@@ -31,6 +31,8 @@ namespace eddy::tools {
 
 namespace {
 
+constexpr size_t kLayoutChangesPerBackupMax = 5;
+
 // As opposed to a refusal of this user or program, or another backup that is in the way.
 bool IsFaultOfNode(const Error& error) {
   if (error.code == Code::kConflict)
@@ -65,8 +67,15 @@ Status BackupCreation::AskCluster() {
   auto place = OpenBackupPlace(options_.location);
   if (!place) return std::unexpected(place.error());
   place_ = std::move(*place);
+  return DescribeCluster();
+}
+
+Status BackupCreation::DescribeCluster() {
   const auto status = AskStatus(global_);
   if (!status) return std::unexpected(status.error());
+  status_ = *status;
+  manifest_.without.clear();
+  absences_.clear();
   if (CheckForLostKeys(global_, *status, "").value_or(true)) {
     manifest_.without.emplace_back(kLostReplicas);
   }
@@ -145,11 +154,15 @@ Status BackupCreation::LeaveOut(const std::string& name, const Error& why) {
 
 Status BackupCreation::Make() {
   if (Status locked = place_->LockForCreate(); !locked) return locked;
-  for (;;) {
+  for (size_t layouts_left = kLayoutChangesPerBackupMax;;) {
     Status made = Begin();
     if (made) made = Fetch();
     if (made) made = ReadRows();
     if (made) return Finish();
+    if (has_new_layout_ && !Interrupted() && layouts_left-- > 0) {
+      if (Status asked = DescribeCluster(); !asked) return asked;
+      continue;
+    }
     if (!node_failed_ || Interrupted() || !IsFaultOfNode(made.error())) return made;
     if (Status spared = LeaveOut(failed_node_, made.error()); !spared) return spared;
   }
@@ -159,7 +172,7 @@ Status BackupCreation::Begin() {
   sources_.clear();
   flaws_.clear();
   manifest_.nodes.clear();
-  node_failed_ = false;
+  node_failed_ = has_new_layout_ = false;
   const auto list = place_->List();
   if (!list) return std::unexpected(list.error());
   for (const FoundBackup& backup : list->backups) {
@@ -255,6 +268,18 @@ Status BackupCreation::Cut() {
   return {};
 }
 
+// Partitions may have moved to a member that the backup does not include.
+Status BackupCreation::CheckLayout() {
+  has_new_layout_ = std::ranges::any_of(AskMemberViews(global_, status_), [&](const auto& view) {
+    return view.status && view.status->node == view.member.id &&
+           view.status->layout_newest > status_.layout_newest;
+  });
+  if (!has_new_layout_) return {};
+  return Fail(Code::kConflict,
+              "the members keep changing, or the node of --node has not heard of their last "
+              "change: run `eddyctl cluster wait` and try again, or name another node");
+}
+
 Status BackupCreation::Fetch() {
   Progress progress("MiB", options_.shows_progress);
   Status alive;
@@ -271,6 +296,7 @@ Status BackupCreation::Fetch() {
   };
   NoteRestores();
   Status fetched = Cut();
+  if (fetched) fetched = CheckLayout();
   if (fetched) NoteRestores();
   if (fetched) fetched = TransferBackup(global_, options_.rate_mib << 20, report, &sources_);
   progress.Hide();

@@ -59,6 +59,7 @@ class BackupCreation {
   std::vector<std::string> Warnings() const;
 
  private:
+  Status DescribeCluster();
   Status ChooseMembers(const wire::NodeStatus& status);
   // Fails with `why` and the next step if the other members do not suffice.
   Status LeaveOut(const std::string& name, const Error& why);
@@ -68,6 +69,8 @@ class BackupCreation {
   // Before and after the cut, because a restore may end or begin in between.
   void NoteRestores();
   Status Cut();
+  // After the cut. Fails if the members were chosen by an earlier layout.
+  Status CheckLayout();
   Status Fetch();
   Status ReadRows();
   Status Finish();
@@ -80,6 +83,7 @@ class BackupCreation {
   const GlobalOptions& global_;
   const CreationOptions& options_;
   std::unique_ptr<BackupPlace> place_;
+  wire::NodeStatus status_;  // by which the members were chosen
   std::unique_ptr<BackupMembers> members_;
   std::vector<std::string> absences_;  // why members were left out
   BucketSettings buckets_;
@@ -98,6 +102,7 @@ class BackupCreation {
   bool is_history_denied_ = false;
   Status paused_;  // an error if transactions had to be paused, and could not be
   bool node_failed_ = false;
+  bool has_new_layout_ = false;
   std::string failed_node_;
 };
 
