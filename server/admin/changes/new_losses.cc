@@ -177,6 +177,17 @@ bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& lay
          });
 }
 
+// Whether the next layout has removed so many members that it was forced. They may have switched
+// partitions to this one without the survivors' knowledge.
+bool MayHideSteps(const ring::LayoutHistory& layouts, const ring::Layout& layout) {
+  const ring::Layout* const next = layouts.Find(layout.version() + 1);
+  if (layouts.table() == nullptr || next == nullptr) return false;
+  const auto removed = std::ranges::count_if(layout.members(), [&](const ring::Member& member) {
+    return next->Find(member.id) == nullptr && !layouts.HasDeparted(member.id);
+  });
+  return 2 * removed >= std::ssize(layout.members());
+}
+
 // The groups whose write quorums the bucket's acknowledged writes depend on. An eventual bucket
 // gives up its last writes with a removed region by design, and the removal reports their age.
 std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
@@ -188,6 +199,7 @@ std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
   const std::vector<insight::ReplicaGroup>& read = buckets.groups[reading];
   for (size_t i = 0; i < rules.layouts.size(); ++i) {
     const ring::Layout& layout = rules.layouts[i];
+    const bool is_read = i == reading || (i > reading && MayHideSteps(layouts, layout));
     for (const insight::ReplicaGroup& group : buckets.groups[i]) {
       const ring::RegionId region = layout.FindRegion(group.shares.front().region)->id();
       const auto is_of_region = [&](const insight::ReplicaGroup& other) {
@@ -196,9 +208,9 @@ std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
       // While an eventual bucket changes its regions, a region that stores it by one layout only
       // acknowledges writes that have no quorum in the other.
       const bool has_own_writes =
-          i == reading || (!buckets.linearizable && std::ranges::none_of(read, is_of_region) &&
-                           MayHaveBeenRead(layouts, layout, partition));
-      const bool is_alone = i == reading && read.size() == 1;
+          is_read || (!buckets.linearizable && std::ranges::none_of(read, is_of_region) &&
+                      MayHaveBeenRead(layouts, layout, partition));
+      const bool is_alone = is_read && buckets.groups[i].size() == 1;
       const bool is_excused =
           buckets.w_regions > 1 || rules.layouts.back().FindRegion(region) == nullptr;
       if (has_own_writes && (is_alone || !is_excused)) groups.push_back({&layout, &group});

@@ -179,6 +179,28 @@ TEST(PartitionLoss, APendingReplicaMayHaveBeenTheSecondZone) {
   EXPECT_TRUE(WithNewLosses(history, table, {}).value().Contains("carts"));
 }
 
+// The new member may have been a fallback node, by steps that only the removed members knew of.
+TEST(PartitionLoss, AForcedLayoutDoubtsThatPartitionsHadNotSwitched) {
+  std::vector<ring::Member> members;
+  for (uint64_t k = 1; k <= 6; ++k) {
+    const std::string number = std::to_string(k);
+    members.push_back({.id = {1, k}, .name = "n" + number, .zone = "z" + number});
+  }
+  const auto is_marked = [&](ptrdiff_t founders) {
+    const auto layout_of = [&](ptrdiff_t end, const ring::Layout* previous) {
+      const std::vector some(members.begin(), members.begin() + end);
+      return ring::PlanLayout({.members = some, .partition_bits = 4, .previous = previous})->layout;
+    };
+    ring::LayoutHistory history(layout_of(founders, nullptr));
+    for (const ptrdiff_t size : {founders + 1, founders - 1}) {
+      EXPECT_TRUE(history.Add(ring::Target{.layout = layout_of(size, &history.newest())}));
+    }
+    return WithNewLosses(history, {}, {}).has_value();
+  };
+  EXPECT_TRUE(is_marked(3));
+  EXPECT_FALSE(is_marked(5)) << "a majority has voted, and so knew all steps";
+}
+
 TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
   int seeds_with_loss = 0;
   constexpr int kSeeds = 1000;
