@@ -399,6 +399,7 @@ void Node::Core::StoreFailed(const Error& error) {
   counters.Add(Count::kHistoriesBegun);
   lease.BeginHistory();
   outbox.BeginLife();
+  layouts_.mover().NoteStoreFailure();
   commands_.executor().chunks().NoteMissedWrites();
 }
 

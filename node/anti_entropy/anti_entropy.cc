@@ -190,6 +190,12 @@ void AntiEntropy::BeginFill(MonotonicTime now, const std::function<bool(PeerInde
   }
 }
 
+void AntiEntropy::ForgetFills(const std::function<bool(uint32_t)>& is_doubted) {
+  for (size_t index = 0; fills_ > 0 && index < tasks_.size(); ++index) {
+    if (is_doubted(tasks_[index].partition)) tasks_[index].counts_from.reset();
+  }
+}
+
 void AntiEntropy::Mend(MonotonicTime now, uint32_t partition) {
   mending_[partition] = now;
   for (size_t index = 0; index < tasks_.size(); ++index) {

@@ -77,6 +77,8 @@ class AntiEntropy {
   void BeginFill(MonotonicTime now);
   // The same for some sources. It lasts for as long as the newest layout is the same.
   void BeginFill(MonotonicTime now, const std::function<bool(PeerIndex)>& is_fenced);
+  // Takes that back for some partitions, until it is called again.
+  void ForgetFills(const std::function<bool(uint32_t)>& is_doubted);
   // Of how many exchanges with sources, and how many of them are done.
   size_t fills() const { return fills_; }
   size_t filled() const;

@@ -25,7 +25,8 @@ void EpochFence::Drain() {
   draining_.reset();
 }
 
-void EpochFence::Tick(MonotonicTime now, const std::function<bool(ring::Epoch)>& have_drained) {
+void EpochFence::Tick(MonotonicTime now, AwaitsRegions awaits,
+                      const std::function<bool(ring::Epoch)>& have_drained) {
   Drain();
   Operations& operations = parts_.node.operations;
   const ring::Epoch reached = std::min(drained_, parts_.node.view.stored_epoch);
@@ -40,8 +41,18 @@ void EpochFence::Tick(MonotonicTime now, const std::function<bool(ring::Epoch)>&
     });
   }
   std::erase_if(admitted_, [&](uint64_t id) { return operations.Find(id) == nullptr; });
-  // Data does not move away from the only node that knows that another region may lack it.
-  if (fenced_ < floor_ && admitted_.empty() && !parts_.regions.has_gap()) fenced_ = floor_;
+  Fence(awaits);
+}
+
+void EpochFence::Fence(AwaitsRegions awaits) {
+  const Regions& regions = parts_.regions;
+  if (!fencing_ && fenced_ < floor_ && admitted_.empty()) {
+    fencing_ = {.epoch = floor_, .page = regions.next_page()};
+  }
+  if (!fencing_ || (awaits != AwaitsRegions::kNo && regions.has_gap())) return;
+  if (awaits == AwaitsRegions::kForAll && !regions.HasSentBefore(fencing_->page)) return;
+  fenced_ = fencing_->epoch;
+  fencing_.reset();
 }
 
 }  // namespace eddy::node

@@ -39,8 +39,15 @@ class EpochFence {
 
   // Call it once, with the view that the disk has.
   void Start();
+  // Data must not move away from the only nodes that know that another region lacks it.
+  enum class AwaitsRegions : uint8_t {
+    kNo,
+    kForGaps,  // until they have what this node's dropped notes were about
+    kForAll,   // and what its outbox holds, because those notes may be dropped yet
+  };
   // Requires layouts with a table. `have_drained`: whether all reachable members have.
-  void Tick(MonotonicTime now, const std::function<bool(ring::Epoch)>& have_drained);
+  void Tick(MonotonicTime now, AwaitsRegions awaits,
+            const std::function<bool(ring::Epoch)>& have_drained);
 
  private:
   struct Draining {
@@ -51,8 +58,13 @@ class EpochFence {
     ring::Epoch epoch = 0;
     MonotonicTime by;
   };
+  struct Fencing {
+    ring::Epoch epoch = 0;
+    uint64_t page = 0;  // the outbox has the notes of earlier requests before it
+  };
 
   void Drain();
+  void Fence(AwaitsRegions awaits);
 
   const MoveParts parts_;
   ring::Epoch drained_ = 0;
@@ -61,6 +73,7 @@ class EpochFence {
   // Each finishes before a later epoch begins, or frequent decisions could hold it up for ever.
   std::optional<Draining> draining_;
   std::optional<Rising> rising_;
+  std::optional<Fencing> fencing_;
   std::vector<uint64_t> admitted_;  // the served operations from before the floor rose
 };
 

@@ -32,6 +32,7 @@ void PartitionMover::Follow(MonotonicTime now) {
   }
   review_at_ = now;
   moves_.clear();
+  awaits_regions_ = EpochFence::AwaitsRegions::kNo;
   const std::vector<ReplicaCount> counts = parts_.node.buckets.ReplicaCounts();
   for (uint32_t partition = 0; partition < table().states().size(); ++partition) {
     const ring::PartitionState& state = table().Of({partition});
@@ -45,12 +46,31 @@ void PartitionMover::Follow(MonotonicTime now) {
       move.changes_regions |= topology().ChangesRegions(layouts, n);
       topology().AddChanges(layouts, {partition}, n, &move.changes);
     }
+    awaits_regions_ = std::max(awaits_regions_, AwaitsRegionsFor(partition, move));
   }
+}
+
+EpochFence::AwaitsRegions PartitionMover::AwaitsRegionsFor(uint32_t partition,
+                                                           const Move& move) const {
+  using enum EpochFence::AwaitsRegions;
+  auto awaits = move.changes_regions ? kForGaps : kNo;
+  for (const ReplicaChange& change : move.changes) {
+    if (change.Keeps(kSelf) || std::ranges::count(change.from, kSelf) == 0) continue;
+    // Otherwise a replica that stays has a note of each write too.
+    const auto kept =
+        std::ranges::count_if(change.from, [&](PeerIndex each) { return change.Keeps(each); });
+    if (2 * kept < std::ssize(change.from) &&
+        !topology().FarOwners({partition}, change.n).empty()) {
+      return kForAll;
+    }
+    awaits = kForGaps;
+  }
+  return awaits;
 }
 
 void PartitionMover::Tick(OpContext& context, cluster::Report* report) {
   const MonotonicTime now = context.now.monotonic;
-  fence_.Tick(now, [&](ring::Epoch epoch) {
+  fence_.Tick(now, awaits_regions_, [&](ring::Epoch epoch) {
     return std::ranges::all_of(topology().others(), [&](PeerIndex member) {
       return notices_.Of(member).drained >= epoch || !context.peers.Reachable(member);
     });
@@ -111,13 +131,22 @@ void PartitionMover::NoteCopiedOnceDurable(OpContext& context, std::vector<uint3
       .background = true};
   errands.Ask(
       context, std::move(barrier),
-      [this, target = target_, partitions = std::move(partitions)](
+      [this, target = target_, failures = store_failures_, partitions = std::move(partitions)](
           OpContext& /*context*/, const storage::StoreResult& result) {
         awaits_sync_ = false;
-        if (result.record && target == target_)
+        if (result.record && target == target_ && failures == store_failures_) {
           copied_.insert(partitions.begin(), partitions.end());
+        }
       },
       Errands::Lasts::kForAny);
+}
+
+// A tree counts a record before the engine has accepted it.
+void PartitionMover::NoteStoreFailure() {
+  if (!topology().moves_by_partition()) return;
+  ++store_failures_;
+  parts_.background.anti_entropy().ForgetFills(
+      [this](uint32_t partition) { return !copied_.contains(partition); });
 }
 
 bool PartitionMover::IsWorthWaitingFor(const OpContext& context, PeerIndex source) const {

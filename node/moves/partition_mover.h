@@ -44,6 +44,8 @@ class PartitionMover {
   void Tick(OpContext& context, cluster::Report* report);
   // Whether this node is a replica of nothing, and no request of an earlier target can reach it.
   bool HasGivenUpAll() const;
+  // Copies that are not reported yet are compared again.
+  void NoteStoreFailure();
   NodeMoves Describe(const Peers& peers) const;
 
  private:
@@ -64,6 +66,7 @@ class PartitionMover {
     return change.IsCovered([this](PeerIndex peer) { return topology().IsMember(peer); }, has_done);
   }
 
+  EpochFence::AwaitsRegions AwaitsRegionsFor(uint32_t partition, const Move& move) const;
   void ReviewCopies(OpContext& context);
   void NoteCopiedOnceDurable(OpContext& context, std::vector<uint32_t> partitions);
   bool HasCopied(const OpContext& context, uint32_t partition, ReplicaCount n) const;
@@ -78,12 +81,14 @@ class PartitionMover {
   MoveNotices notices_;
 
   std::map<uint32_t, Move> moves_;  // by partition; none for those that use the newest layout alone
+  EpochFence::AwaitsRegions awaits_regions_ = EpochFence::AwaitsRegions::kNo;  // for any of them
   ring::Epoch epoch_ = 0;
   MonotonicTime epoch_seen_at_;
   uint64_t target_ = 0;
   MonotonicTime target_seen_at_;
   std::set<uint32_t> copied_;  // for that target, and not switched yet
   bool awaits_sync_ = false;
+  uint64_t store_failures_ = 0;
   MonotonicTime review_at_;
   std::optional<MonotonicTime> ready_since_;  // some step has been, in this epoch
 };

@@ -145,9 +145,8 @@ bool GetOp::OnTick(OpContext& context) {
     return true;
   }
   if (phase_ == Phase::kAnswered) return false;
-  // What a linearizable bucket has shown must be there when the heirs take over.
-  const bool heirs_late = phase_ == Phase::kWritingBack && !without_heirs_ &&
-                          !coordination_.one_order && context.now.monotonic >= heirs_until_;
+  const bool heirs_late = phase_ == Phase::kWritingBack && !without_heirs_ && !NeedsHeirs() &&
+                          context.now.monotonic >= heirs_until_;
   if (!hedge_at_) hedge_at_ = waits_since_ + HedgeAfter(context);
   // Where all take the same time, none of them is late.
   const bool late = context.now.monotonic > *hedge_at_;
@@ -162,6 +161,7 @@ bool GetOp::OnTick(OpContext& context) {
 
 void GetOp::GiveUpWaiting(OpContext& context) {
   if (phase_ == Phase::kWritingBack) {
+    asks_all_heirs_ = true;
     // Another one may hold already what some replica takes so long to make durable.
     const FirstOfMerit owners = OwnersToAsk(context);
     if (const auto next = NextToAsk(context, owners, true)) Hedge(context, *next);
@@ -424,8 +424,10 @@ GetOp::Session GetOp::AskForSession(OpContext& context) {
     }
     return awaits;
   };
-  if (ask(0, owners) || ask(owners, heirs_begin_)) return Session::kAwaited;
-  if (CountOf(State::kAnswered) != heirs_begin_) return Session::kBehind;
+  // The former owners, which the session may have read, are among the heirs.
+  const size_t all = coordination_.placement.has_former ? candidates_.size() : heirs_begin_;
+  if (ask(0, owners) || ask(owners, all)) return Session::kAwaited;
+  if (CountOf(State::kAnswered, all) != all) return Session::kBehind;
   if (std::exchange(asked_owners_again_, true)) return Session::kShown;
   for (size_t place = 0; place < owners; ++place) Ask(context, place);
   return Session::kAwaited;
@@ -460,14 +462,14 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
       }
     }
     for (const size_t place : idle) {
-      if (suffice(sure)) break;
+      if (suffice(sure) && !asks_all_heirs_) break;
       Ask(context, CandidateOf(place));
       sure |= PlaceBit(place);
       hold = false;
     }
     lack |= !suffice(sure);
   }
-  if (lack && coordination_.one_order) return Heirs::kLack;
+  if (lack && NeedsHeirs()) return Heirs::kLack;
   return hold ? Heirs::kHold : Heirs::kAwaited;
 }
 
@@ -606,7 +608,15 @@ bool GetOp::Progress(OpContext& context) {
     const Heirs heirs = AskHeirs(context);
     const bool held = Suffice(HoldersOfJoin());
     // What one order has shown must stay, and here it would go when the heirs take over.
-    if (heirs == Heirs::kLack) return AskAgain(context);
+    if (heirs == Heirs::kLack && coordination_.one_order) return AskAgain(context);
+    if (heirs == Heirs::kLack) {
+      if (AnswerIfOverloaded(context)) return true;
+      AnswerWith(context,
+                 Error{Code::kUnavailable,
+                       "the key is moving, and a strict read needs r of its old and of its "
+                       "new replicas; start the others, or read with sloppy=true and pr=0"});
+      return true;
+    }
     if (held && heirs == Heirs::kAwaited) {
       RepairAllBehind(context, true);
       return false;

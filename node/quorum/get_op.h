@@ -24,7 +24,8 @@
 //
 // While a newer layout is being filled, its owners (the heirs) are not read from, but what a read
 // with r > 1 shows must not vanish when they take over: so the join is brought to r of their list
-// as well, as far as they answer in time. The reply says how many owners hold it where fewest do.
+// as well. A sloppy read does without those that do not answer in time. The reply says how many
+// owners hold it where fewest do.
 #pragma once
 
 #include <algorithm>
@@ -162,9 +163,13 @@ class GetOp {
   enum class Session : uint8_t { kShown, kAwaited, kBehind };
   Session AskForSession(OpContext& context);
   // Whether so many of each newer list hold the join as it takes, as far as they can be reached;
-  // asks more of them where that helps. Where there is one order, it lacks them if too few can.
+  // asks more of them where that helps. A read that needs them lacks them if too few can.
   enum class Heirs : uint8_t { kHold, kAwaited, kLack };
   Heirs AskHeirs(OpContext& context);
+  // Whether what the read shows must be there when the heirs take over.
+  bool NeedsHeirs() const {
+    return coordination_.one_order || !coordination_.quorum.sloppy || coordination_.quorum.pr > 1;
+  }
   // The owner in whose stead a stand-in keeps what is written back to it.
   PeerIndex OwnerBehind() const;
   void Ask(OpContext& context, size_t place);
@@ -215,6 +220,7 @@ class GetOp {
   PlaceMask late_ = 0;  // of those asked, who are not counted on: they may answer yet
   size_t heirs_begin_ = 0;
   bool asked_owners_again_ = false;  // for a session
+  bool asks_all_heirs_ = false;      // because some answer is late
   bool without_heirs_ = false;       // they take too long
   MonotonicTime heirs_until_;        // from then on they do
   MonotonicTime waits_since_;

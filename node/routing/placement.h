@@ -69,6 +69,7 @@ struct Placement {
   ring::RegionMask other_regions = 0;
   bool votes_across_regions = false;  // of a linearizable key
   bool linearizable = false;
+  bool has_former = false;  // the partition has switched, and its former owners still take writes
   // The bucket's property (node/quorum/second_zone.h); 0: zones do not count.
   uint8_t w_zones = 0;
   bool ranks_as_eventual = false;         // its leader is that of an eventually consistent key

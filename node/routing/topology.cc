@@ -472,7 +472,10 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
     }
   }
   builder.AddStandIns(walk, read.peer_of);
-  if (!in_use_.empty()) DropLeavingStandIns(&placement);
+  if (!in_use_.empty()) {
+    DropLeavingStandIns(&placement);
+    placement.has_former = in_use_[partition.value].former != in_use_[partition.value].serving;
+  }
   return placed;
 }
 

@@ -20,6 +20,6 @@ eddy_test(node_test IN node_test
           cluster/cluster_clock_test.cc features/caches/caches_test.cc features/leaders/command_ids_test.cc
           features/log/messages/log_pages_test.cc features/commands/transactions/transaction_queues_test.cc
           features/commands/chunks/voted_chunks_test.cc
-          hinted_handoff/fallbacks_test.cc quorum/read_repair_test.cc
+          hinted_handoff/fallbacks_test.cc quorum/read_repair_test.cc moves/partition_mover_test.cc
   LINKS eddy_node
   DEEP LayoutVote.ChoosesOneLayoutWhateverHappens All/LayoutVoteJudged)

@@ -179,6 +179,7 @@ class Bench {
   void LoseActor(const std::string& key);
   // From now on the store answers every verb with this error.
   void FailStore(Error error) { fail_store_ = std::unexpected(std::move(error)); }
+  void RepairStore() { fail_store_ = {}; }
 
   // Whether Sent would give any.
   template <class T>

@@ -29,6 +29,22 @@ ParcelOutcome ParcelOutcomeOf(const wire::ClientReply& reply, size_t records) {
   return is_final ? ParcelOutcome::kRefused : ParcelOutcome::kTryAgain;
 }
 
+// Removals may have left an old list without a quorum, and its switch may wait for these parcels.
+void SkipBrokenLists(const Topology& topology, uint8_t pw, Placement* placement) {
+  PlaceMask members = 0;
+  for (size_t place = 0; place < placement->replicas.size(); ++place) {
+    if (topology.IsMember(placement->replicas[place])) members |= PlaceBit(place);
+  }
+  if (placement->Suffices(members, 0, pw)) return;
+  const auto is_broken = [&](const Placement::WriteSet& set) {
+    return (set.places & ~members) != 0;
+  };
+  const auto whole = std::ranges::find_if_not(placement->write_sets, is_broken);
+  if (whole != placement->write_sets.end()) {
+    std::ranges::replace_if(placement->write_sets, is_broken, *whole);
+  }
+}
+
 }  // namespace
 
 void ParcelReceiver::Receive(OpContext& context, PeerIndex from, const wire::Parcel& parcel,
@@ -79,6 +95,7 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   if (!is_ours || 2 * node_.operations.size() >= node_.options.operations_max) {
     return context.inbox.relayed.push_back({id, {.error = TooManyOperations()}});
   }
+  if (!topology.settled()) SkipBrokenLists(topology, placed->quorum.pw, &placed->placement);
   open_.at(static_cast<uint32_t>(id >> 32)).is_awaited |= bucket.w_regions > 1;
   node_.operations.BeginWrite(
       context,

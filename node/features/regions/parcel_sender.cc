@@ -256,12 +256,14 @@ void ParcelSender::OnRead(OpContext& context, uint64_t id, Transfer* transfer,
       transfer->item.exchange == kDroppedHintsExchange || (is_reader && !transfer->item.is_hint);
   if (has_read && is_complete) return Address(context, id, transfer);
   // This node's copy was removed only after a replica had stored it, so that is read second.
-  const size_t others = placement.readers - (is_reader ? 1U : 0U);
+  size_t others = 0;
+  for (const PeerIndex replica : std::span(placement.replicas).first(placement.readers)) {
+    if (replica == kSelf || !topology.IsMember(replica)) continue;
+    ++others;
+    if (context.peers.Reachable(replica)) transfer->awaited.push_back(replica);
+  }
   transfer->answers_needed =
       std::min(others, placement.readers / size_t{2} + (is_reader && has_read ? 0 : 1));
-  for (const PeerIndex replica : std::span(placement.replicas).first(placement.readers)) {
-    if (replica != kSelf && context.peers.Reachable(replica)) transfer->awaited.push_back(replica);
-  }
   context.SendAll(
       transfer->awaited,
       wire::ReadRequest{

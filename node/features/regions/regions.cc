@@ -362,6 +362,11 @@ bool Regions::all_sent() const {
   });
 }
 
+bool Regions::HasSentBefore(uint64_t page) const {
+  return std::ranges::all_of(
+      senders_, [&](const auto& each) { return !each || each->queue().cursor().page >= page; });
+}
+
 bool Regions::has_gap() const {
   return std::ranges::any_of(senders_,
                              [](const auto& each) { return each && each->queue().has_gap(); });

@@ -88,6 +88,9 @@ class Regions {
   bool is_busy() const;
   // The outbox has nothing for any region.
   bool all_sent() const;
+  // Likewise before this page, for example an earlier `next_page`.
+  bool HasSentBefore(uint64_t page) const;
+  uint64_t next_page() const { return outbox_.next_page(); }
   // Some region may lack writes whose notes this node has dropped.
   bool has_gap() const;
   bool HasJustAnswered(MonotonicTime now, PeerIndex neighbour) const {

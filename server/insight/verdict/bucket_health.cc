@@ -93,15 +93,18 @@ class ReplicaSet {
       : peers_(peers),
         layout_(rules.layouts[groups.front().layout]),
         group_(*groups.front().group),
-        primaries_(group_.ReplicasOf(layout_, partition)) {
+        primaries_(group_.ReplicasOf(layout_, partition)),
+        is_strict_(!buckets.sloppy || group_.quorums.back().pr > 1) {
     node::PlacementBuilder builder(peers.machine_of, &placement_);
     const bool folds = rules.layouts.size() > node::Placement::kLayoutsMax && rules.in_use.empty();
     for (size_t i = 0; i < groups.size(); ++i) {
       const LiveGroup& each = groups[folds && i > 0 ? groups.size() - i : i];
       const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
-      size_t w = each.group->quorums.back().w;
-      if (i > 0) w = std::min(w, owners.size());
-      const node::Placement::WriteSet set{.w = static_cast<uint8_t>(w)};
+      const auto possible = [&](size_t figure) {
+        return static_cast<uint8_t>(i > 0 ? std::min(figure, owners.size()) : figure);
+      };
+      const QuorumRule& quorum = each.group->quorums.back();
+      const node::Placement::WriteSet set{.w = possible(quorum.w), .r = possible(quorum.r)};
       const auto quorum_of = [&](size_t machines) { return each.group->quorums[machines - 1]; };
       if (folds && i > 1) {
         builder.FoldList(owners, peers.peer_of[each.layout], set, quorum_of);
@@ -123,6 +126,7 @@ class ReplicaSet {
     if (placement_.linearizable) {
       return placement_.IsWriteQuorum(Owners(up)) ? Service::kServed : Service::kRefused;
     }
+    if (is_strict_ && !ReachesOtherLists(Owners(up))) return Service::kRefused;
     const node::PlaceMask primaries = Owners(up) & readers();
     if (Reaches(primaries, &QuorumRule::r)) return Service::kServed;
     // Without any primary replica, a node does not claim that the key is absent.
@@ -185,6 +189,14 @@ class ReplicaSet {
 
   node::PlaceMask readers() const { return placement_.write_sets[0].places; }
 
+  // As node::GetOp::AskHeirs.
+  bool ReachesOtherLists(node::PlaceMask owners) const {
+    const auto sets = std::span(placement_.write_sets);
+    return std::ranges::all_of(sets.subspan(1), [&](const node::Placement::WriteSet& set) {
+      return (set.r == 1 && sets[0].r == 1) || placement_.IsReadQuorumOf(set, owners);
+    });
+  }
+
   node::PlaceMask Owners(const std::set<NodeId>& up) const {
     node::PlaceMask places = 0;
     for (size_t place = 0; place < placement_.replicas.size(); ++place) {
@@ -246,6 +258,7 @@ class ReplicaSet {
   const ring::Layout& layout_;
   const ReplicaGroup& group_;
   const MemberList primaries_;
+  const bool is_strict_;
   node::Placement placement_;
   size_t machines_ = 0;  // of the primaries
 };
