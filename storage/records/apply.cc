@@ -530,16 +530,16 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
     return Fail(Code::kBusy, "another node has taken over the key; try again");
   }
   Voted before = *ours;
-  // Repair may have brought a later record than the election found, on which a script has run.
-  bool is_as_elected = ours->accepted.round == round;
   for (const std::string& other : others) {
     const Result<Voted> theirs = DecodeVoted(other);
-    if (!theirs.has_value()) continue;
-    is_as_elected |= theirs->accepted >= ours->accepted;
-    if (theirs->accepted > before.accepted) before = *theirs;
+    // A round begins with the record that its election found, on which a script may have run. A
+    // later one that repair has brought since can never get a majority.
+    if (theirs.has_value() && ours->accepted.round != round && theirs->accepted != ours->accepted) {
+      before = *theirs;
+    }
   }
   std::string voted_outcomes;
-  if (!is_as_elected || IsOutdated(edit, before, &voted_outcomes)) {
+  if (IsOutdated(edit, before, &voted_outcomes)) {
     return Fail(Code::kBusy, "another node has changed the key; try again");
   }
   const bool has_outcomes = !voted_outcomes.empty() && voted_outcomes != before.outcomes;

@@ -149,7 +149,7 @@ TEST_F(VotedStoreTest, ALeaderChangesTheKeyWithoutAskingAgain) {
 }
 
 // A script has run on what the election found, so its result fits no other record.
-TEST_F(VotedStoreTest, RefusesTheFirstChangeOfARoundIfRepairHasBroughtALaterRecord) {
+TEST_F(VotedStoreTest, ARoundBeginsWithTheElectedRecordAlsoIfRepairHasBroughtALaterOne) {
   const Round earlier{5, {kPeer, 1}};
   const std::string later = EncodeVoted({{earlier, 2}, earlier, RecordWith(2, "later")});
   Promise(kOurs);
@@ -159,10 +159,8 @@ TEST_F(VotedStoreTest, RefusesTheFirstChangeOfARoundIfRepairHasBroughtALaterReco
   Settle();
   EditVerb first = Command({"APPEND", "!"}, kOurs);
   first.others = {EncodeVoted({{earlier, 1}, kOurs, RecordWith(1, "elected")})};
-  EXPECT_THAT(Brief(Execute(3, first)), ElementsAre("3 applied busy"));
-  first = Command({"APPEND", "!"}, kOurs);
-  first.others = {later};
-  EXPECT_THAT(Brief(Execute(4, first)), ElementsAre("4 applied"));
+  EXPECT_THAT(Brief(Execute(3, first)), ElementsAre("3 applied"));
+  EXPECT_EQ(DecodeRecord(Held().record)->siblings().front().value, "elected!");
 }
 
 TEST_F(VotedStoreTest, ATransactionHoldsTheKeyAsItHasSeenIt) {
