@@ -46,7 +46,14 @@ bool Readiness::Ready(std::string_view* reason) const {
 
 bool Readiness::RefusesForOldDisk(OpContext& context, PeerIndex from,
                                   const wire::PeerMessage& message) const {
-  if (rounds_.IsBehind(from) && RestsOnRecords(message)) return true;
+  if (rounds_.IsBehind(from) && RestsOnRecords(message)) {
+    // The sender discards its records only when this request has ended.
+    if (const auto* write = std::get_if<wire::WriteRequest>(&message); write && write->op != 0) {
+      const Error outdated{Code::kUnavailable, "the sender runs on an old disk"};
+      context.Send(from, wire::WriteReply{.op = write->op, .error = outdated});
+    }
+    return true;
+  }
   return rounds_.is_behind() && (std::holds_alternative<wire::Parcel>(message) ||
                                  RefusesWhileRecovering(context, from, message));
 }

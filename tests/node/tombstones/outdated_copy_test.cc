@@ -63,5 +63,21 @@ TEST_F(OutdatedRegionTest, KeepsItsCopyIfNoOtherIsMoreRecent) {
   EXPECT_TRUE(AnswersReads());
 }
 
+// The sender discards its records only when its requests have ended.
+TEST_F(OutdatedRegionTest, RefusesAWriteOfAnOutdatedNodeAtOnce) {
+  bench_.Receive(
+      Bench::Peer(2),
+      wire::RemovalNotice{
+          .marks = {.member_since = 1, .confirmed = 4, .completed = 5, .completed_layout = 1}});
+  bench_.Receive(Bench::Peer(2),
+                 wire::WriteRequest{.op = 7,
+                                    .key = RecordKeyOf("other"),
+                                    .record = storage::EncodeRecord(RecordOf(6, 2, "deleted")),
+                                    .budget = std::chrono::seconds(1)});
+  const auto replies = bench_.Sent<wire::WriteReply>(Bench::Peer(2));
+  ASSERT_EQ(replies.size(), 1U);
+  EXPECT_TRUE(replies[0].error);
+}
+
 }  // namespace
 }  // namespace eddy::node
