@@ -43,8 +43,20 @@ SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& 
   const auto is_elsewhere = [&](PeerIndex peer) { return peers.ZoneOf(peer) != zone; };
   const bool was_awaited = std::exchange(is_awaited_, false);
   if (has_hint_ || (write.quorum.w < 2 && !is_needed) ||
-      AnyNodeAt(placement, replicas.acked, *fallbacks, fallbacks->acked(), is_elsewhere)) {
+      AnyNodeAt(placement, replicas.acked, *fallbacks, 0, is_elsewhere)) {
     return {.kind = kAcknowledge};
+  }
+  const auto other = std::ranges::find_if(placement.replicas, is_elsewhere);
+  const bool has_other = other != placement.replicas.end();
+  std::optional<PeerIndex> passing;  // in another zone, but its hint will leave that
+  for (size_t place = 0; place < placement.replicas.size(); ++place) {
+    if ((fallbacks->acked() & PlaceBit(place)) == 0) continue;
+    const PeerIndex node = fallbacks->NodeAt(place);
+    if (!is_elsewhere(node)) continue;
+    if (!has_other || node == kSelf || is_elsewhere(placement.replicas[place])) {
+      return {.kind = kAcknowledge};
+    }
+    if (!has_asked_twice_) passing = node;
   }
 
   const MonotonicTime now = context.now.monotonic;
@@ -59,10 +71,15 @@ SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& 
     const bool has_asked =
         AnyNodeAt(placement, replicas.asked, *fallbacks, fallbacks->asked(), may_answer);
     const bool is_slow = now >= awaited_since_ + std::min(context.options.hedge_max, patience / 2);
-    if (const auto node =
-            !has_asked || is_slow ? fallbacks->TakeNext(nodes, may_answer) : std::nullopt) {
+    std::optional<PeerIndex> node;
+    if (!has_asked || is_slow) {
+      has_asked_twice_ |= passing.has_value();
+      node = passing && may_answer(*passing) ? passing : fallbacks->TakeNext(nodes, may_answer);
+    }
+    if (node) {
       asked_ = *node;
-      const auto lacking = static_cast<size_t>(std::countr_one(replicas.acked));
+      const auto lacking = static_cast<size_t>(has_other ? other - placement.replicas.begin()
+                                                         : std::countr_one(replicas.acked));
       return {.kind = kAsk, .node = *node, .place = lacking % placement.replicas.size()};
     }
     if (has_asked) return {.kind = kWait};

@@ -5,6 +5,7 @@
 // none, or it is slow, one more fallback node gets a hint. If no other zone answers in time, the
 // write is acknowledged anyway, because a Dynamo stays writable, unless its bucket has w_zones = 2.
 // A write with w = 1 has asked for one copy, and waits only in such a bucket.
+// A hint for a replica in the first zone does not count, because its delivery takes it there.
 //
 // A plain value, part of one PutOp.
 #pragma once
@@ -46,8 +47,9 @@ class SecondZone {
 
  private:
   bool is_awaited_ = false;
-  bool has_hint_ = false;    // a node in another zone has stored it
-  PeerIndex asked_ = kSelf;  // kSelf: no answer is awaited
+  bool has_hint_ = false;         // a node in another zone has stored it
+  bool has_asked_twice_ = false;  // a fallback node whose first hint does not count
+  PeerIndex asked_ = kSelf;       // kSelf: no answer is awaited
   MonotonicTime awaited_since_;
 };
 

@@ -146,5 +146,32 @@ TEST_F(TwoZonesTest, EvenWOneWaitsForTheSecondZone) {
   EXPECT_TRUE(IsDone(ticket));
 }
 
+// Two zones of two members, so one replica shares the coordinator's zone.
+TEST(SecondZoneOfFour, AHintForTheFirstZoneIsNoCopyInTheSecond) {
+  ring::PlanRequest request{.members = LayoutOf(4).members()};
+  for (ring::Member& member : request.members) member.zone = member.id.low <= 2 ? "a" : "b";
+  Bench bench(ring::PlanLayout(request)->layout, {}, {});
+  bench.GrantLeases();
+  const ring::Layout& layout = bench.layout();
+  const auto walk_of = [&](const std::string& key) {
+    return layout.Walk(layout.PartitionOf(ring::TokenOf("b", key)));
+  };
+  std::string key = "k";
+  while (layout.member(walk_of(key).back()).id != Bench::Peer(4)) key += "k";
+
+  bench.PeerDown(Bench::Peer(2));
+  const uint64_t ticket = bench.Submit(PutOf(key, "v"));
+  bench.Sync();
+  for (const NodeId replica : {Bench::Peer(2), Bench::Peer(3)}) {
+    EXPECT_EQ(bench.Reply(ticket), nullptr);
+    const auto hints = bench.Sent<wire::WriteRequest>(Bench::Peer(4));
+    ASSERT_EQ(hints.size(), 1U);
+    EXPECT_EQ(hints[0].hint_for, replica);
+    bench.Receive(Bench::Peer(4), wire::WriteReply{.op = hints[0].op});
+    bench.PeerDown(Bench::Peer(3));
+  }
+  EXPECT_TRUE(bench.Reply(ticket) != nullptr && !bench.Reply(ticket)->error);
+}
+
 }  // namespace
 }  // namespace eddy::node
