@@ -143,11 +143,11 @@ class ReplicaSet {
       return SpansZones(vantage.writable, /*with_fallbacks=*/false) ? Service::kServed
                                                                     : Service::kFallback;
     }
-    const size_t fallbacks = Fallbacks(vantage.writable);
-    // A node with a full disk hands its clients' writes to a primary replica, but to no fallback.
-    if (owners == 0 && (Owners(vantage.reached) != 0 || fallbacks < Fallbacks(vantage.reached))) {
-      return Service::kRefused;
-    }
+    // A node with a full disk keeps its clients' writes if it reaches no other primary replica.
+    const int primaries = node::CountPlaces(Owners(vantage.reached));
+    const bool is_alone =
+        primaries == 0 ? Fallbacks(vantage.writable) < Fallbacks(vantage.reached) : primaries == 1;
+    if (owners == 0 && is_alone) return Service::kRefused;
     const node::PlaceMask held = HeldByFallbacks(vantage);
     return placement_.Suffices(owners, held, pw) ? Service::kFallback : Service::kRefused;
   }
