@@ -107,6 +107,7 @@ void Cluster::OnPhase() {
     if (limping_) EndLimp();
     EnterPhase(Phase::kHealing, kHealMax);
   }
+  if (phase_ > Phase::kHealing && transactions_.NeedsLastAgain()) ReadAfterTransactions();
   switch (phase_) {
     case Phase::kBreaking:
       LetIn(false);

@@ -109,6 +109,8 @@ TransactionJudge::Ask TransactionJudge::Draw(VirtualTime now) {
 
 std::vector<TransactionJudge::Ask> TransactionJudge::DrawLast(VirtualTime now, Holds of_minority) {
   of_minority_ = std::move(of_minority);
+  has_drawn_last_ = true;
+  has_failed_since_ = false;
   std::vector<Ask> asks;
   for (size_t key = 0; key < kKeys; ++key) {
     const uint64_t ticket = next_++;
@@ -133,6 +135,7 @@ std::string TransactionJudge::Answered(uint64_t ticket, const wire::ClientReply&
       return fmt::format("faults have stopped, and a key of a transaction cannot be read: {}",
                          reply.error->text);
     }
+    has_failed_since_ |= !transaction.writes.empty();
     transaction.refused = reply.error->code != Code::kUnknownOutcome && !repeats_;
     return {};
   }

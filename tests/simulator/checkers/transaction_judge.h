@@ -39,6 +39,8 @@ class TransactionJudge {
   // When faults have stopped: a read of each key, which must be answered and leave the key free.
   // `of_minority`: holds that only a minority of the owners has, so that the read may miss them.
   std::vector<Ask> DrawLast(VirtualTime now, Holds of_minority);
+  // A transaction has failed since, and may have left a hold that those reads did not find.
+  bool NeedsLastAgain() const { return has_drawn_last_ && has_failed_since_; }
   // Nobody has taken it.
   void Refused(uint64_t ticket) { asked_.erase(ticket); }
   // What is wrong with that; empty: nothing.
@@ -78,6 +80,8 @@ class TransactionJudge {
   Random random_;
   std::vector<std::string> keys_;
   Holds of_minority_;
+  bool has_drawn_last_ = false;
+  bool has_failed_since_ = false;
   uint64_t next_ = kTickets;
   std::map<uint64_t, Transaction> asked_;  // by ticket
 };
