@@ -154,6 +154,14 @@ LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& 
     for (const auto& each : RemovedPendingReplicas(layouts, layout, region, partition, primaries)) {
       if (removed_zones.insert(each.zone).second) lost_in = std::max(lost_in, each.version);
     }
+    // So may a former one, because a layout ends without waiting for its handover.
+    for (const ring::Member& member : layout.members()) {
+      if (layouts.table() == nullptr || layout.RegionOf(member).id() != region) continue;
+      const uint64_t version = RemovedIn(layouts, member.id, layout.version());
+      if (version != 0 && removed_zones.insert(member.zone).second) {
+        lost_in = std::max(lost_in, version);
+      }
+    }
   }
   if (removed_zones.size() < buckets.w_zones) return {};
   const bool needs_cut = waits_for_zone && removed_zones.size() == 1;

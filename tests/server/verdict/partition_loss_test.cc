@@ -179,6 +179,28 @@ TEST(PartitionLoss, APendingReplicaMayHaveBeenTheSecondZone) {
   EXPECT_TRUE(WithNewLosses(history, table, {}).value().Contains("carts"));
 }
 
+TEST(PartitionLoss, AFormerReplicaMayHaveBeenTheSecondZone) {
+  std::vector<ring::Member> members;
+  for (const char* zone : {"b", "c", "a", "a"}) {
+    members.push_back({.id = {1, members.size() + 1},
+                       .name = "n" + std::to_string(members.size()),
+                       .zone = zone});
+  }
+  members[1].weight = 0;  // it may still be handing over
+  node::BucketTable table;
+  ASSERT_TRUE(table.Set("strict", {.sloppy = false}));
+  const auto is_marked = [&](ptrdiff_t survivors) {
+    ring::LayoutHistory history(ring::PlanLayout({.members = members})->layout);
+    const std::vector some(members.begin(), members.begin() + survivors);
+    const auto plan = ring::PlanLayout({.members = some, .previous = &history.newest()});
+    EXPECT_TRUE(history.Add(ring::Target{.layout = plan->layout}));
+    const auto lost = WithNewLosses(history, table, {});
+    return lost && lost->Contains("strict");
+  };
+  EXPECT_TRUE(is_marked(1));
+  EXPECT_FALSE(is_marked(2));
+}
+
 // The new member may have been a fallback node, by steps that only the removed members knew of.
 TEST(PartitionLoss, AForcedLayoutDoubtsThatPartitionsHadNotSwitched) {
   std::vector<ring::Member> members;
