@@ -40,6 +40,8 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
     each.is_done |= each.order.change && HasBegun(after, *each.order.change);
     each.is_done |= each.order.reversal == after.digest();
   }
+  // A forced layout can take the version of one that only the lost members knew, and had marked.
+  if (after.version() <= marked_layout_) marked_layout_ = 0;
   for (const ring::Member& member : before.members()) {
     if (after.Find(member.id) != nullptr) continue;
     const SimNode& node = cluster_.NodeOf(member.id);
