@@ -1,6 +1,7 @@
 #include "node/layout_follower.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/database_properties.h"
@@ -124,9 +125,12 @@ void LayoutFollower::ReportProgress(OpContext& context, bool is_idle) {
 bool LayoutFollower::RefuseIfAboutToLeave(OpContext& context, const Origin& origin) const {
   // If the members cannot decide on the removal, its clients are better served than refused.
   constexpr int kDeadlinesMax = 5;
-  const auto is_up = [this](PeerIndex member) { return peers_.Reachable(member); };
+  std::set<NodeId> voters = {peers_.IdOf(kSelf)};
+  for (const PeerIndex member : topology_.others()) {
+    if (peers_.Reachable(member)) voters.insert(peers_.IdOf(member));
+  }
   const bool leaves_majority =
-      2 * std::ranges::count_if(topology_.others(), is_up) > std::ssize(topology_.others());
+      2 * (voters.size() - 1) > topology_.others().size() && topology_.newest().IsMajority(voters);
   if (!view_.member || !leaves_majority || closing_->version != view_.layouts->newest().version() ||
       context.now.monotonic >= closing_->since + kDeadlinesMax * node_.options.deadline_default) {
     return false;

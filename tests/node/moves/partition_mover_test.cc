@@ -193,6 +193,22 @@ TEST_F(MovingNodeTest, ASessionDoesNotWaitForADeadNewReplica) {
   EXPECT_TRUE(reply != nullptr && !reply->error);
 }
 
+TEST_F(MovingNodeTest, ALeavingNodeServesWhileTheRegionsCannotVoteOnItsRemoval) {
+  std::vector members = {MemberIn(1, "us", 0), MemberIn(2, "us"), MemberIn(3, "us"),
+                         MemberIn(4, "eu"),    MemberIn(5, "eu"), MemberIn(6, "eu")};
+  Start(members);
+  members[0].leaving = true;
+  MoveTo(members);
+  Run();
+  const auto is_refused = [&] {
+    const wire::ClientReply* const reply = bench_->Reply(bench_->Submit(GetOf("k")));
+    return reply != nullptr && reply->error && reply->error->text.contains("being removed");
+  };
+  EXPECT_TRUE(is_refused());
+  for (const uint64_t member : {5U, 6U}) bench_->PeerDown(Bench::Peer(member));
+  EXPECT_FALSE(is_refused());
+}
+
 // This node is the only replica in eu, and us answers no parcel.
 class UnsentWritesTest : public MovingNodeTest {
  protected:
