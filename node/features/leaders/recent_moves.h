@@ -1,5 +1,5 @@
-// When this node last saw the replicas change that take a partition's writes. A batch from before
-// that may be on a replica that the node no longer asks. Part of the node, on its thread.
+// When this node saw each partition's writes change their layouts, by a new layout or a release. An
+// earlier batch may be on a replica that is in none of them. Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@ class RecentMoves {
  public:
   // The first call notes no change.
   void Follow(MonotonicTime now, const Topology& topology);
+  // Requires an earlier Follow.
   bool HasChangedSince(ring::PartitionId partition, MonotonicTime since) const {
     return partitions_[partition.value].changed_at >= since;
   }
