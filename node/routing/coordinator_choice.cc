@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <ranges>
 #include <vector>
 
 #include "node/leader_hooks.h"
@@ -33,10 +34,11 @@ bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
   return !peers.TakeTest(kSelf, Work::kWrite, context.now.monotonic, std::chrono::seconds(1));
 }
 
+// The replicas that reads do not use are of no help, because they refuse to coordinate.
 bool IsAlone(const OpContext& context, const Placement& placement) {
-  return std::ranges::none_of(placement.replicas, [&](PeerIndex peer) {
-    return peer != kSelf && context.peers.Reachable(peer);
-  });
+  const auto readers = std::views::take(placement.replicas, placement.readers);
+  return std::ranges::none_of(
+      readers, [&](PeerIndex peer) { return peer != kSelf && context.peers.Reachable(peer); });
 }
 
 }  // namespace

@@ -1,16 +1,19 @@
 #include "node/features/leaders/command_ids.h"
 
+#include "storage/features/voted/command_order.h"
+
 namespace eddy::node {
 
-wire::CommandId CommandIds::Open(uint64_t key_hash) {
+wire::CommandId CommandIds::Open(uint64_t key_hash, uint64_t lane) {
   uint64_t series = 0;
   auto window = windows_.try_emplace({key_hash, series}).first;
-  while (window->second.closed >= kHeldBackMax && series + 1 < kSeriesMax) {
+  while (window->second.closed >= kHeldBackMax && series + 1 < storage::kCommandSeriesMax) {
     window = windows_.try_emplace({key_hash, ++series}).first;
   }
-  open_.emplace(++sequence_, window);
-  window->second.reply_bytes.emplace(sequence_, std::nullopt);
-  return {.id = {life_ + series, sequence_},
+  const uint64_t sequence = storage::CommandSequence(++number_, lane);
+  open_.emplace(sequence, window);
+  window->second.reply_bytes.emplace(sequence, std::nullopt);
+  return {.id = {life_ + series, sequence},
           .done_below = window->second.reply_bytes.begin()->first};
 }
 
@@ -18,7 +21,7 @@ size_t CommandIds::Unconfirmed(uint64_t key_hash) const {
   for (uint64_t series = 0;; ++series) {
     const auto window = windows_.find({key_hash, series});
     if (window == windows_.end()) return 0;
-    if (window->second.closed < kHeldBackMax || series + 1 == kSeriesMax) {
+    if (window->second.closed < kHeldBackMax || series + 1 == storage::kCommandSeriesMax) {
       return window->second.reply_bytes.size();
     }
   }

@@ -31,9 +31,10 @@ class CommandIds {
 
   // For an eventually consistent bucket, whose receipts expire by themselves. They have a series of
   // their own, so that no mark passes one that is under way while its database gets a log.
-  wire::CommandId Next() { return {.id = {life_ - 1, ++sequence_}}; }
+  wire::CommandId Next() { return {.id = {life_ - 1, ++number_}}; }
   // For a linearizable key with this hash. Close has to follow, at the latest at its deadline.
-  wire::CommandId Open(uint64_t key_hash);
+  // The key runs no command after a later one of the same `lane`, unless that is 0.
+  wire::CommandId Open(uint64_t key_hash, uint64_t lane = 0);
   // How many outcomes the key has to keep for the series in which Open would continue.
   size_t Unconfirmed(uint64_t key_hash) const;
   // The command is never sent again. Ignores one that is not open.
@@ -42,7 +43,6 @@ class CommandIds {
  private:
   // A series takes no commands while a slow one holds back so many outcomes, unless it is the last.
   static constexpr size_t kHeldBackMax = 16;
-  static constexpr uint64_t kSeriesMax = 4;
 
   // The commands of one key and series, from the oldest open one on.
   struct Window {
@@ -52,7 +52,7 @@ class CommandIds {
   using Windows = std::map<std::pair<uint64_t, uint64_t>, Window>;  // by key hash and series
 
   const uint64_t life_;
-  uint64_t sequence_ = 0;
+  uint64_t number_ = 0;
   Windows windows_;
   std::map<uint64_t, Windows::iterator> open_;  // by sequence
 };

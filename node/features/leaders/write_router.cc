@@ -242,7 +242,8 @@ void WriteRouter::Identify(PeerIndex to, const Target& target, const wire::Clien
   const uint64_t order = target.linearizable ? RecordingKeyOf(target, request) : 0;
   if (target.logged) confirmations_.NoteLeader(order, request.bucket, to);
   if (origin->command) return;
-  origin->command = target.linearizable ? command_ids_.Open(order) : command_ids_.Next();
+  origin->command =
+      target.linearizable ? command_ids_.Open(order, origin->position.lane) : command_ids_.Next();
 }
 
 void WriteRouter::Close(const wire::CommandId& command, size_t reply_bytes) {

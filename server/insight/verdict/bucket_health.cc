@@ -144,10 +144,10 @@ class ReplicaSet {
                                                                     : Service::kFallback;
     }
     // A node with a full disk keeps its clients' writes if it reaches no other primary replica.
-    const int primaries = node::CountPlaces(Owners(vantage.reached));
+    const int primaries = node::CountPlaces(Owners(vantage.reached) & readers());
     const bool is_alone =
         primaries == 0 ? Fallbacks(vantage.writable) < Fallbacks(vantage.reached) : primaries == 1;
-    if (owners == 0 && is_alone) return Service::kRefused;
+    if ((owners & readers()) == 0 && is_alone) return Service::kRefused;
     const node::PlaceMask held = HeldByFallbacks(vantage);
     return placement_.Suffices(owners, held, pw) ? Service::kFallback : Service::kRefused;
   }

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "model/tables/attempt.h"
 #include "model/tables/receipts.h"
+#include "storage/features/voted/command_order.h"
 
 namespace eddy::storage {
 
@@ -225,6 +226,14 @@ Result<std::optional<std::string>> Outcomes::ReplyTo(RequestId command, bool rep
   if (done != nullptr && !done->reply.empty()) return done->reply;
   if (done != nullptr) {
     return Fail(Code::kUnknownOutcome, "the command took effect, but its reply was not kept");
+  }
+  // An earlier try may have run without a change, or have been refused without its client's node
+  // hearing of that.
+  const auto is_later = [&](const Outcome& each) { return IsFollowedBy(command, each.request); };
+  if (std::ranges::any_of(kept_, is_later)) {
+    return Fail(Code::kUnknownOutcome,
+                "its reply was lost, and a later command of its connection has run; read the key "
+                "before you repeat it");
   }
   if (!repeated || !(MayHaveEvicted(now) || MayHaveDropped(command))) return std::nullopt;
   return Fail(

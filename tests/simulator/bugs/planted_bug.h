@@ -129,6 +129,7 @@ enum class PlantedBug : uint16_t {
   kReceiptsDropped,    // a batch travels without the receipts of its commands
   kRevocationUntold,   // a restarted leader does not learn that its last batches were revoked
   kResendUnnamed,      // a command is sent to a linearizable key again without its id
+  kResendUnordered,    // the id of a command does not tell its connection
   kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
   kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
   kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
@@ -429,6 +430,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "receipts-dropped",
                         "revocation-untold",
                         "resend-unnamed",
+                        "resend-unordered",
                         "return-unheard",
                         "fallback-at-once",
                         "derived-is-new",
@@ -633,32 +635,56 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 }
 
 // Too few seeds expose these, so a scenario names each after "fails with".
-inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kRemovalsUntold,       PlantedBug::kZonesIgnored,
-    PlantedBug::kJournalIgnoresGap,    PlantedBug::kHeldUntold,
-    PlantedBug::kSubtreeSameAlways,    PlantedBug::kForgetHistory,
-    PlantedBug::kHintUnacked,          PlantedBug::kHintAsOwn,
-    PlantedBug::kDamageForgotten,      PlantedBug::kScriptUnvoted,
-    PlantedBug::kHolderHidden,         PlantedBug::kReservedForEver,
-    PlantedBug::kResignationUntold,    PlantedBug::kAddSkipsPresent,
-    PlantedBug::kReceiptsDropped,      PlantedBug::kRevocationUntold,
-    PlantedBug::kResendUnnamed,        PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded,      PlantedBug::kGenerationUnchecked,
-    PlantedBug::kRoundFloorLost,       PlantedBug::kLeaveAwaited,
-    PlantedBug::kReconnectionTrusted,  PlantedBug::kReturnsAtOnce,
-    PlantedBug::kBeaconVouchesForDisk, PlantedBug::kAckBeforeSync,
-    PlantedBug::kLeadsByOwnView,       PlantedBug::kLogUnsynced,
-    PlantedBug::kLogReadUnconfirmed,   PlantedBug::kLeaveUnheard,
-    PlantedBug::kGroupRepeats,         PlantedBug::kLogReadTorn,
-    PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold,
-    PlantedBug::kFilterLooksEmpty,     PlantedBug::kHintOfUndecidedEntry,
-    PlantedBug::kHintCountsAsVote,     PlantedBug::kGrowthUnreserved,
-    PlantedBug::kReserveIgnored,       PlantedBug::kNoFence,
-    PlantedBug::kFenceInMemory,        PlantedBug::kCopyBeforeFence,
-    PlantedBug::kLeaverSkipped,        PlantedBug::kCopyFromOne,
-    PlantedBug::kWritesOldOnly,        PlantedBug::kEarlierReportCounts,
-    PlantedBug::kAllAcknowledge,       PlantedBug::kSwitchTogether,
-    PlantedBug::kHintKeepsEpoch};
+inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
+                                                PlantedBug::kZonesIgnored,
+                                                PlantedBug::kJournalIgnoresGap,
+                                                PlantedBug::kHeldUntold,
+                                                PlantedBug::kSubtreeSameAlways,
+                                                PlantedBug::kForgetHistory,
+                                                PlantedBug::kHintUnacked,
+                                                PlantedBug::kHintAsOwn,
+                                                PlantedBug::kDamageForgotten,
+                                                PlantedBug::kScriptUnvoted,
+                                                PlantedBug::kHolderHidden,
+                                                PlantedBug::kReservedForEver,
+                                                PlantedBug::kResignationUntold,
+                                                PlantedBug::kAddSkipsPresent,
+                                                PlantedBug::kReceiptsDropped,
+                                                PlantedBug::kRevocationUntold,
+                                                PlantedBug::kResendUnnamed,
+                                                PlantedBug::kResendUnordered,
+                                                PlantedBug::kFallbackAtOnce,
+                                                PlantedBug::kGroupUnrecorded,
+                                                PlantedBug::kGenerationUnchecked,
+                                                PlantedBug::kRoundFloorLost,
+                                                PlantedBug::kLeaveAwaited,
+                                                PlantedBug::kReconnectionTrusted,
+                                                PlantedBug::kReturnsAtOnce,
+                                                PlantedBug::kBeaconVouchesForDisk,
+                                                PlantedBug::kAckBeforeSync,
+                                                PlantedBug::kLeadsByOwnView,
+                                                PlantedBug::kLogUnsynced,
+                                                PlantedBug::kLogReadUnconfirmed,
+                                                PlantedBug::kLeaveUnheard,
+                                                PlantedBug::kGroupRepeats,
+                                                PlantedBug::kLogReadTorn,
+                                                PlantedBug::kLogDroppedAtOnce,
+                                                PlantedBug::kFormatUntold,
+                                                PlantedBug::kFilterLooksEmpty,
+                                                PlantedBug::kHintOfUndecidedEntry,
+                                                PlantedBug::kHintCountsAsVote,
+                                                PlantedBug::kGrowthUnreserved,
+                                                PlantedBug::kReserveIgnored,
+                                                PlantedBug::kNoFence,
+                                                PlantedBug::kFenceInMemory,
+                                                PlantedBug::kCopyBeforeFence,
+                                                PlantedBug::kLeaverSkipped,
+                                                PlantedBug::kCopyFromOne,
+                                                PlantedBug::kWritesOldOnly,
+                                                PlantedBug::kEarlierReportCounts,
+                                                PlantedBug::kAllAcknowledge,
+                                                PlantedBug::kSwitchTogether,
+                                                PlantedBug::kHintKeepsEpoch};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -8,6 +8,7 @@
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/reply.h"
 #include "node/operation.h"
+#include "storage/features/voted/command_order.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
@@ -383,6 +384,13 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kResendUnnamed) {
     auto* forward = std::get_if<wire::ForwardRequest>(message);
     if (forward != nullptr && forward->command.repeated) forward->command = {};
+  }
+  if (setting_.bug == PlantedBug::kResendUnordered) {
+    auto* forward = std::get_if<wire::ForwardRequest>(message);
+    if (forward != nullptr && forward->command.done_below != 0) {
+      forward->command.id.sequence &= ~storage::kConnectionMask;
+      forward->command.done_below &= ~storage::kConnectionMask;
+    }
   }
   if (setting_.bug == PlantedBug::kHeldUntold) {
     if (auto* reply = std::get_if<wire::WriteReply>(message)) reply->held.clear();

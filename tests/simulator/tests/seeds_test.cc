@@ -148,6 +148,13 @@ TEST(PinnedSeeds, ExpectWritesToSucceedWhileABucketsNextRegionIsDown) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
+  RunOptions options;
+  options.plan.seed = 794'012'178;
+  options.plan.linearizable = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
   EXPECT_EQ(RunSeed(760'408'018).violation, "");
 }

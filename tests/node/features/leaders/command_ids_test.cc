@@ -20,8 +20,8 @@ class CommandIdsTest : public ::testing::Test {
   static constexpr uint64_t kKey = 1;
   static constexpr WallTime kNow{std::chrono::hours(1)};
 
-  wire::CommandId RunOnKey() {
-    const wire::CommandId command = ids_.Open(kKey);
+  wire::CommandId RunOnKey(uint64_t lane = 0) {
+    const wire::CommandId command = ids_.Open(kKey, lane);
     outcomes_.Add({.request = command.id,
                    .at = kNow,
                    .reply = "reply",
@@ -67,6 +67,23 @@ TEST_F(CommandIdsTest, NoOutcomeIsDroppedWhileItsCommandIsOpen) {
     ids_.Close(open[place]);
     ids_.Close(open[place]);
     open.erase(open.begin() + static_cast<std::ptrdiff_t>(place));
+  }
+}
+
+TEST_F(CommandIdsTest, ACommandDoesNotRunAfterALaterOneOfItsConnection) {
+  const wire::CommandId unordered = ids_.Open(kKey);
+  const wire::CommandId of_other_lane = ids_.Open(kKey, 8);
+  const wire::CommandId earlier = ids_.Open(kKey, 9);
+  RunMany();  // so that the later one is in another series
+  RunOnKey(9);
+  const wire::CommandId latest = ids_.Open(kKey, 9);
+  for (const bool repeated : {false, true}) {
+    for (const wire::CommandId& command : {unordered, of_other_lane, latest}) {
+      EXPECT_EQ(outcomes_.ReplyTo(command.id, repeated, kNow).value_or("refused"), std::nullopt);
+    }
+    const auto refused = outcomes_.ReplyTo(earlier.id, repeated, kNow);
+    ASSERT_FALSE(refused.has_value());
+    EXPECT_EQ(refused.error().code, Code::kUnknownOutcome);
   }
 }
 
