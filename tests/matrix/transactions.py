@@ -11,8 +11,8 @@ from values import CHUNKED, Counter, Hash, List, Plain, Set, SortedSet
 BANK, DATABASE = "bank", "redis:5"
 
 # The coordinator's messages are this late, which leaves as much time to kill it between two steps of the commit. A busy
-# machine can miss that time, so each attempt allows more.
-DELAYS_MS = range(150, 750, 50)
+# machine can miss that time, so there are several attempts. From 300 ms on, a commit takes longer than the default deadline.
+DELAYS_MS = (150, 200, 250) * 4
 
 # A locked key stores its new value beside the old one, so the size of its record shows the lock.
 PADDING = b"." * 2000
