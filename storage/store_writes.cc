@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "base/ordered_bucket.h"
+#include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
 #include "storage/features/log/log_row.h"
 #include "storage/features/voted/chunk_log.h"
@@ -46,7 +47,9 @@ bool HasNewValues(std::string_view joined, std::string_view stored) {
   const Result<lattice::Record> ours = DecodeOutline(before->record);
   if (!theirs || !ours) return true;
   return !std::ranges::all_of(theirs->siblings(), [&](const lattice::Sibling& sibling) {
-    return ours->context().Covers(sibling.dot);
+    // A leader names its chunk index even for a read. The repair by another read can overtake that
+    // write, and refusing it would fail the read.
+    return ours->context().Covers(sibling.dot) || types::IsOfBook(sibling);
   });
 }
 

@@ -632,7 +632,8 @@ bool GetOp::Progress(OpContext& context) {
       if (AnswerIfOverloaded(context)) return true;
       AnswerWith(context, Error{Code::kUnavailable,
                                 "the replicas differ, and too few of them could be repaired to "
-                                "show what they hold; try again"});
+                                "show what they hold; try again, or read with r=1 if their "
+                                "disks are full"});
       return true;
     }
     AnswerJoin(context, IsPartial() ? WhyUnknown() : std::nullopt);

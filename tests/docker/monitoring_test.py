@@ -21,7 +21,8 @@ from commands import ROOT  # noqa: E402
 SECONDS = 120
 PASSWORD = "monitored"
 # Metrics that have samples only while something is wrong, or only with an intermediate CA.
-OCCASIONAL = re.compile(r'eddy_hint_bytes|result!="ok"|eddy_intermediate_days_left|eddy_dynamodb_|eddy_database_leader|eddy_stream_')
+OCCASIONAL = re.compile(r'eddy_hint_bytes|result!="ok"|eddy_intermediate_days_left|eddy_dynamodb_|eddy_database_leader|eddy_stream_|'
+                        r'eddy_backup_bucket_age_seconds')
 
 
 def shipped(name):

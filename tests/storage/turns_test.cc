@@ -16,6 +16,7 @@
 #include "base/hash.h"
 #include "base/random.h"
 #include "base/text/words.h"
+#include "model/types/chunks/chunked_fields.h"
 #include "storage/features/log/log_row.h"
 #include "storage/features/voted/voted.h"
 #include "storage/memory_engine.h"
@@ -506,6 +507,10 @@ TEST_F(TurnsTest, WithoutRoomRefuseOnlyJoinsThatBringNewValues) {
   EXPECT_EQ(turns_->counters().refused_no_room, 4u);
   EXPECT_TRUE(takes("absent", EncodeRecord(none))) << "a delete";
   EXPECT_TRUE(takes("plain", EncodeRecord(one))) << "a removal";
+  lattice::Record indexed = one;
+  indexed.Put({}, {.dot = {{3, 3}, 1}, .value = "index", .field = std::string(types::kBookField)},
+              {});
+  EXPECT_TRUE(takes("plain", EncodeRecord(indexed))) << "the name of a chunk index";
   EXPECT_TRUE(takes("voted", voted(20, two, ""))) << "a new round";
   EXPECT_TRUE(takes("voted", voted(30, one, ""))) << "a removal";
   EXPECT_TRUE(takes("locked", voted(20, more, ""))) << "the end of a transaction";

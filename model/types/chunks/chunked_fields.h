@@ -1,5 +1,4 @@
-// What the parts of ChunkedKey (model/types/chunks/chunked_key.h) tell siblings apart by. Internal
-// to model/types/.
+// What the parts of ChunkedKey (model/types/chunks/chunked_key.h) tell siblings apart by.
 #pragma once
 
 #include <algorithm>

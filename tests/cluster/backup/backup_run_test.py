@@ -233,8 +233,10 @@ class MissingNodesTest(RunCase):
 
     def test_a_node_may_die_during_the_transfer(self):
         n1, _, n3 = self.enterContext(Cluster(3)).nodes
+        # Without data and a rate, all files of n3 can have arrived before the first upload begins.
+        n1.put_new({f"k{number}": os.urandom(100_000) for number in range(4)}, "W", "3")
         self.use_s3().fault = lambda request: n3.kill() if "/objects/" in request.key and n3.is_running() else None
-        self.assertEqual(self.backup(n1, "create")["without"], ["n3"])
+        self.assertEqual(self.backup(n1, "create", "--rate", "1")["without"], ["n3"])
         self.assertEqual(self.backup(n1, "list")["partial"], [])
 
     def test_a_node_that_joins_before_the_cut_is_included(self):
