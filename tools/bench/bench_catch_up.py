@@ -25,7 +25,7 @@ from typing import Any
 from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show, show_json
 from bench_servers import settle
 from soak import BROKEN, DATA_BYTES_MAX, MIB, Cluster, bytes_of, check_room, size
-from soak_parts.soak_costs import Usage, metrics_of, usage_of
+from soak_parts.soak_costs import Usage, metrics_of, read_by_loop, usage_of
 from soak_parts.soak_database import LOADED_VERSION, Database, Strings
 from soak_parts.soak_items import VALUE_BYTES_MAX, Items
 
@@ -58,11 +58,6 @@ def writing(strings: Strings, rate: int) -> Iterator[None]:
         finally:
             stop.set()
         writer.result()
-
-
-def read_by_loop(metrics: dict[str, float]) -> Usage:
-    """What usage_of leaves out. Before version 0.6, the event loop read no files."""
-    return Usage(read=int(metrics.get("engine_page_cache_read_bytes_total", 0)))
 
 
 @dataclasses.dataclass(frozen=True)

@@ -22,7 +22,7 @@ from bench_console import check_programs, count, fail, folder_of, parser_of, run
 from bench_servers import Eddy, cpu_seconds, settle
 from soak_parts.soak_applications import Applications
 from soak_parts.soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
-from soak_parts.soak_costs import Phase, judge_growth, judge_idleness, metrics_of, usage_of
+from soak_parts.soak_costs import Phase, Usage, judge_growth, judge_idleness, metrics_of, read_by_loop, usage_of
 from soak_parts.soak_database import DATABASE, DATABASE_SETTINGS, SESSION_SECONDS
 from soak_parts.soak_queue import QueueSoak
 from soak_parts.soak_records import Records
@@ -171,6 +171,12 @@ class Cluster(Eddy):
         status = self.group.nodes[k - 1].admin("repair.status")
         return 0 < len(status["partitions"]) <= status["trees_known"]
 
+    def usage(self, k):
+        return usage_of([self.running[k].pid]) + read_by_loop(metrics_of(self.host(k)))
+
+    def total_usage(self):
+        return sum(map(self.usage, self.running), Usage())
+
     def is_scrubbing(self):
         return any(task["kind"] == "scrub" for node in self.group.nodes for task in node.admin("tasks.show")["tasks"])
 
@@ -255,18 +261,17 @@ class Soak:
                 break
             self.live_for(1)
         self.live_for(WARM_UP_SECONDS)
-        pids = [process.pid for process in self.cluster.processes]
-        operations, usage = self.operations(), usage_of(pids)
+        operations, usage = self.operations(), self.cluster.total_usage()
         self.live_for(max(seconds, HEALTHY_SECONDS_MIN))
-        phase = self.healthy_phases[name] = Phase(self.operations() - operations, usage_of(pids) - usage)
+        phase = self.healthy_phases[name] = Phase(self.operations() - operations, self.cluster.total_usage() - usage)
         cost = phase.per_operation()
         self.say("%s healthy phase: %s bytes read and %s written for each operation" % (name, count(cost.read), count(cost.written)))
         return phase
 
     def busy_nodes(self):
-        before = [(k, process, usage_of([process.pid]), cpu_seconds([process])) for k, process in self.cluster.running.items()]
+        before = [(k, process, self.cluster.usage(k), cpu_seconds([process])) for k, process in self.cluster.running.items()]
         time.sleep(IDLE_SECONDS)
-        verdicts = [judge_idleness("n%d" % k, usage_of([process.pid]) - usage, cpu_seconds([process]) - cpu, IDLE_SECONDS)
+        verdicts = [judge_idleness("n%d" % k, self.cluster.usage(k) - usage, cpu_seconds([process]) - cpu, IDLE_SECONDS)
                     for k, process, usage, cpu in before]
         return [verdict for verdict in verdicts if verdict]
 

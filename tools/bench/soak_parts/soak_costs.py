@@ -68,6 +68,11 @@ def metrics_of(host: str) -> dict[str, float]:
     return {name: float(value) for name, value in samples}
 
 
+def read_by_loop(metrics: dict[str, float]) -> Usage:
+    """What usage_of leaves out. Before version 0.6, the event loop read no files."""
+    return Usage(read=int(metrics.get("engine_page_cache_read_bytes_total", 0)))
+
+
 @dataclasses.dataclass(frozen=True)
 class Phase:
     """A time in which all nodes were healthy."""
