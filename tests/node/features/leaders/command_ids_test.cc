@@ -72,7 +72,7 @@ TEST_F(CommandIdsTest, NoOutcomeIsDroppedWhileItsCommandIsOpen) {
 
 TEST_F(CommandIdsTest, ACommandDoesNotRunAfterALaterOneOfItsConnection) {
   const wire::CommandId unordered = ids_.Open(kKey);
-  const wire::CommandId of_other_lane = ids_.Open(kKey, 8);
+  const wire::CommandId of_other_lane = ids_.Open(kKey, 5);
   const wire::CommandId earlier = ids_.Open(kKey, 9);
   RunMany();  // so that the later one is in another series
   RunOnKey(9);
