@@ -174,22 +174,35 @@ class PreviousReleaseTest(unittest.TestCase):
         config = os.path.join(cluster.folder, "eddy.toml")
         with open(config, "w", encoding="utf-8") as file:
             file.write("hold_upgrade = true\n[bucket.shop]\nw_zones = 1\nmetadata = true\nsiblings_max = 50\n")
-        cluster.eddyd = harness.EDDYD
-        survivor.start("--config", config)
-        wait_until(lambda: b"held" in survivor.ctl("upgrade", "status").stdout, "the survivor to answer")
+
+        def upgrade():
+            cluster.eddyd = harness.EDDYD
+            survivor.start("--config", config)
+            wait_until(lambda: b"held" in survivor.ctl("upgrade", "status").stdout, "the survivor to answer")
+
+        def roll_back():
+            self.assertEqual(self.state(survivor), "held")
+            stored = survivor.admin("settings.show")["values"], survivor.admin("cluster.history")
+            survivor.stop()
+            cluster.eddyd = OLD_EDDYD
+            survivor.restart()
+            self.assertEqual((survivor.admin("settings.show")["values"], survivor.admin("cluster.history")), stored)
+
+        upgrade()
         self.ctl(survivor, "cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait")
         taken = survivor.admin("settings.show")["values"]
-        self.assertIn("record/lost_zones", taken)
+        self.assertIn("lost_buckets", taken, "coordinators of 0.5 wait for no second zone")
         self.assertEqual(taken["bucket/shop"]["value"], {"siblings_max": 50})
-        self.assertEqual(self.state(survivor), "held")
-        backups = os.path.join(cluster.folder, "backups")
-        self.ctl(survivor, "backup", "create", backups)
-        history = survivor.admin("cluster.history")
+        roll_back()
+        # A backup of marked buckets would not count as the cluster's last one.
+        self.run_ctl(OLD_EDDYCTL, survivor, "cluster", "accept-loss", "--all", "--yes")
 
         survivor.stop()
-        cluster.eddyd = OLD_EDDYD
-        survivor.restart()
-        self.assertEqual((survivor.admin("settings.show")["values"], survivor.admin("cluster.history")), (taken, history))
+        upgrade()
+        survivor.wait_ready()
+        backups = os.path.join(cluster.folder, "backups")
+        self.ctl(survivor, "backup", "create", backups)
+        roll_back()
         self.assertEqual(survivor.admin("backup.last")["made"]["destination"], backups)
         self.run_ctl(OLD_EDDYCTL, survivor, "bucket", "set", "shop", "siblings_max=60")
         [old] = self.start_old().nodes
