@@ -284,10 +284,10 @@ def upgrade_together(deployment, data):
         assert node.stop() == harness.STOPPED, node.log()
     deployment.start(*deployment.nodes)
     deployment.wait_healthy()
-    if data.tables:
-        data.enable_streams(deployment)
-    else:
+    if not data.tables:
         data.add_tables(deployment)
+    elif not data.tables[0].stream:
+        data.enable_streams(deployment)
     verify(deployment, data)
 
 
