@@ -29,6 +29,8 @@ size_t CommandIds::Unconfirmed(uint64_t key_hash) const {
 
 std::optional<CommandIds::Done> CommandIds::Close(const wire::CommandId& command,
                                                   size_t reply_bytes) {
+  // The ids of Next have their own series, whose sequences can equal those of Open.
+  if (command.id.client - life_ >= storage::kCommandSeriesMax) return std::nullopt;
   const auto found = open_.extract(command.id.sequence);
   if (found.empty()) return std::nullopt;
   auto& [commands, closed] = found.mapped()->second;

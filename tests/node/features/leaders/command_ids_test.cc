@@ -87,6 +87,12 @@ TEST_F(CommandIdsTest, ACommandDoesNotRunAfterALaterOneOfItsConnection) {
   }
 }
 
+TEST_F(CommandIdsTest, ACommandOfAnEventualBucketClosesNoOther) {
+  const wire::CommandId open = ids_.Open(kKey);
+  for (uint64_t i = 0; i < open.id.sequence; ++i) ids_.Close(ids_.Next());
+  EXPECT_EQ(ids_.Unconfirmed(kKey), 1U);
+}
+
 TEST(UnconfirmedCommands, IncludeThoseThatASlowOneHoldsBack) {
   CommandIds ids(7);
   const wire::CommandId slow = ids.Open(1);
