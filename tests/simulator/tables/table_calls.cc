@@ -4,6 +4,15 @@
 
 namespace eddy::sim {
 
+namespace {
+
+bool HasLeftTheRing(const SimNode& node) {
+  const ring::LayoutHistory* const layouts = node.layouts();
+  return layouts != nullptr && layouts->newest().Find(node.id()) == nullptr;
+}
+
+}  // namespace
+
 server::Future<bool> TableCalls::Sleep(Duration length) {
   const server::Future<bool> end;
   After(length, [wake = end.Callback()] { wake(true); });
@@ -17,7 +26,12 @@ void TableCalls::After(Duration length, std::function<void()> step, Event::Kind 
 }
 
 void TableCalls::Send(SimTables::Call call, const std::function<void(Error)>& fail) {
-  const NodeIndex index{static_cast<uint8_t>(random_.Below(nodes_.size()))};
+  NodeIndex index{static_cast<uint8_t>(random_.Below(nodes_.size()))};
+  // The last checks need many calls in a row to succeed, and a removed node never serves again.
+  for (size_t left = nodes_.size(); is_patient_ && left > 0; --left) {
+    if (!HasLeftTheRing(*nodes_[index.value])) break;
+    index.value = static_cast<uint8_t>((index.value + 1U) % nodes_.size());
+  }
   const auto hang_up = [fail] { fail({Code::kUnknownOutcome, "no reply"}); };
   const auto arrive = [this, index, call = std::move(call), fail, hang_up] {
     SimNode& node = *nodes_[index.value];
