@@ -88,10 +88,10 @@ TEST(Confirmations, NeverPassACommandThatMayBeResent) {
   const wire::CommandId open = ids.Open(1);
   EXPECT_FALSE(ids.Close(second, Confirmations::kReplyBytesMin).has_value());
   confirmations.Add(ids.Close(first, 1).value_or(CommandIds::Done()));
-  const auto marks = Confirmations::Decode(confirmations.TakeDue().at(0).publication.message);
-  ASSERT_EQ(marks.size(), 1U);
-  EXPECT_GT(marks[0], second.id);
-  EXPECT_LE(marks[0], open.id);
+  const RequestId after_second{.client = second.id.client, .sequence = second.id.sequence + 1};
+  EXPECT_EQ(Confirmations::Decode(confirmations.TakeDue().at(0).publication.message),
+            std::vector{after_second});
+  EXPECT_LE(after_second, open.id);
 
   confirmations.Add(ids.Close(open, 1).value_or(CommandIds::Done()));
   EXPECT_TRUE(confirmations.TakeDue().empty()) << "a short reply is not worth a notice";
