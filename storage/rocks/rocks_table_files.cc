@@ -125,6 +125,15 @@ rocksdb::IOStatus TableFiles::NewRandomAccessFile(
   return rocksdb::IOStatus::OK();
 }
 
+rocksdb::IOStatus TableFiles::NewWritableFile(const std::string& path,
+                                              const rocksdb::FileOptions& options,
+                                              std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                              rocksdb::IODebugContext* debug) {
+  rocksdb::FileOptions changed = options;
+  if (path.ends_with(".sst")) changed.allow_fallocate = false;
+  return target()->NewWritableFile(path, changed, file, debug);
+}
+
 bool TableFiles::ReadWithoutWaiting(const std::function<void()>& read) {
   if (opening_calls_ > 0) return false;
   has_refused_ = false;

@@ -1,6 +1,6 @@
-// The file system through which RocksDB reads its tables. It lets the event loop read blocks that
-// the kernel has in its page cache, which saves the wake-ups of a reader thread and of the loop.
-// Such a read never waits for the disk: it fails instead, and a reader thread repeats it.
+// The file system through which RocksDB reads and writes its tables. It lets the event loop read
+// blocks that the kernel has in its page cache, which saves the wake-ups of a reader thread and of
+// the loop. Such a read never waits for the disk: it fails instead, and a reader thread repeats it.
 // Any thread, but only one at a time calls ReadWithoutWaiting.
 #pragma once
 
@@ -28,6 +28,11 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override;
+  // A table takes only the space that has been written to it. RocksDB would allocate as much as a
+  // compaction reads, which can take the last free bytes from the log although the result fits.
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override;
 
   // Calls `read`, during which this thread opens no table, and gets only blocks of up to
   // kBlockBytesMax that are wholly in the page cache. False: something was refused, and the result

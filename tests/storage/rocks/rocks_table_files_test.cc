@@ -24,6 +24,27 @@
 namespace eddy::storage {
 namespace {
 
+// The disk space of a file after a first small write, if RocksDB expects it to grow to 8 MiB.
+uint64_t SpaceAfterFirstWrite(const std::string& path) {
+  TableFiles files(rocksdb::FileSystem::Default());
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  EXPECT_TRUE(files.NewWritableFile(path, {}, &file, nullptr).ok());
+  file->SetPreallocationBlockSize(size_t{8} << 20);
+  file->PrepareWrite(0, 3, {}, nullptr);
+  EXPECT_TRUE(file->Append("row", {}, nullptr).ok());
+  struct stat status{};
+  EXPECT_EQ(::stat(path.c_str(), &status), 0);
+  return static_cast<uint64_t>(status.st_blocks) * 512;
+}
+
+TEST(TableWrites, ATableTakesOnlyTheSpaceThatIsWritten) {
+  const TempDir directory;
+  if (SpaceAfterFirstWrite(directory / "000001.log") < size_t{8} << 20) {
+    GTEST_SKIP() << "the temporary directory's file system allocates no space in advance";
+  }
+  EXPECT_LT(SpaceAfterFirstWrite(directory / "000002.sst"), size_t{1} << 20);
+}
+
 // One table with a block for each row, of which the block cache has none.
 class PageCacheReads : public testing::Test {
  protected:
