@@ -132,6 +132,10 @@ class LargeRingTest(unittest.TestCase):
         wait_until(lambda: self.shown("versions")[-1] > newest, f"the new {node.name} to be admitted", MOVE_SECONDS)
         node.wait_ready()
 
+    def is_being_filled(self, node):
+        receivers = json.loads(self.n1.ctl("transfers", "--json").stdout)["receivers"]
+        return any(each["to"] == node.name and each["bytes"] > 0 and each["copied"] < each["partitions"] for each in receivers)
+
     def grow(self):
         for _ in range(ZONES * (GROWN - AT_FIRST)):
             node = self.cluster.add()
@@ -145,8 +149,9 @@ class LargeRingTest(unittest.TestCase):
         for node in others:
             self.replace(node, {})
         self.replace(last, SLOW_FILL)
+        wait_until(lambda: self.is_being_filled(last), "the second loss to meet a transfer", MOVE_SECONDS)
         self.lose(last)
-        self.assertGreater(len(self.shown("versions")), 1, "the second loss must meet the transfer")
+        self.assertGreater(len(self.shown("versions")), 1, "the transfer must not have ended")
         self.replace(last, {})
         self.settle(ZONES * GROWN)
 

@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "storage/features/voted/command_order.h"
 #include "storage/features/voted/outcomes.h"
 
 namespace eddy::node {
@@ -85,6 +86,16 @@ TEST_F(CommandIdsTest, ACommandDoesNotRunAfterALaterOneOfItsConnection) {
     ASSERT_FALSE(refused.has_value());
     EXPECT_EQ(refused.error().code, Code::kUnknownOutcome);
   }
+}
+
+TEST_F(CommandIdsTest, ConnectionsThatShareTheirBitsRefuseOnlyCommandsThatHaveNotRun) {
+  const wire::CommandId has_run = RunOnKey(9);
+  const wire::CommandId overtaken = ids_.Open(kKey, 9);
+  RunOnKey(9 + storage::kConnectionMask);
+  EXPECT_NE(outcomes_.ReplyTo(has_run.id, true, kNow).value_or(std::nullopt), std::nullopt);
+  const auto refused = outcomes_.ReplyTo(overtaken.id, false, kNow);
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_EQ(refused.error().code, Code::kUnknownOutcome);
 }
 
 TEST_F(CommandIdsTest, ACommandOfAnEventualBucketClosesNoOther) {
