@@ -156,7 +156,11 @@ class PartitionTest(unittest.TestCase):
         self.assertIsNotNone(locks[majority]["acquire"]())
         self.assertEqual(queues[majority]["db"].rpush("jobs", "mail bob"), 1)
         for refused in (locks[1 - majority]["acquire"], lambda: queues[1 - majority]["work"]("jobs:worker2")):
-            self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN", refused)
+            with self.assertRaises(redis.ResponseError) as raised:
+                refused()
+            # Newer versions of redis-py turn the error's first word into a class.
+            if not isinstance(raised.exception, redis.exceptions.ClusterDownError):
+                self.assertRegex(str(raised.exception), "^CLUSTERDOWN")
 
         for node in self.sides[1]:
             node.admin("fault.set", rules=[])
