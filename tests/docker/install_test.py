@@ -142,10 +142,11 @@ class InstallTest(unittest.TestCase):
         self.inside("eddyctl put greeting hello")
         self.install(self.later["1"])
         self.assertEqual(self.inside("eddyctl get greeting"), "hello")
-        before = self.inside("ls -A /var/lib/eddy")
-        self.assertNotEqual(before, "")
+        # The node still runs, so it may add files, and rename temporary ones.
+        before = {name for name in self.inside("ls -A /var/lib/eddy").split() if not name.endswith(".new")}
+        self.assertIn("CURRENT", before)
         self.inside("dpkg -P eddy 2>&1")
-        self.assertEqual(self.inside("ls -A /var/lib/eddy"), before)
+        self.assertLessEqual(before, set(self.inside("ls -A /var/lib/eddy").split()))
 
     def test_a_configuration_that_was_changed_is_kept_until_the_package_is_purged(self):
         self.install(self.package)
