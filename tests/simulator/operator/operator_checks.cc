@@ -42,11 +42,14 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
   }
   // A forced layout can take the version of one that only the lost members knew, and had marked.
   if (after.version() <= marked_layout_) marked_layout_ = 0;
+  // The only member of the first of two regions decides alone, also while it can reach nobody.
+  const SimNode* const isolated = cluster_.isolated();
+  const bool is_decided_apart = isolated != nullptr && before.IsMajority({isolated->id()});
   for (const ring::Member& member : before.members()) {
     if (after.Find(member.id) != nullptr) continue;
     const SimNode& node = cluster_.NodeOf(member.id);
-    const bool answers =
-        node.running() && cluster_.isolated() != &node && cluster_.calm_for() >= kNoticeMax;
+    const bool answers = node.running() && isolated != &node && !is_decided_apart &&
+                         cluster_.calm_for() >= kNoticeMax;
     if (member.leaving && answers && !node.disk_full()) continue;
     ++forced_removals_;
     if (answers && !node.disk_full() && !node.waits()) {

@@ -148,6 +148,13 @@ TEST(PinnedSeeds, ExpectWritesToSucceedWhileABucketsNextRegionIsDown) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, LetTheFirstRegionRemoveARegionThatItCannotReach) {
+  RunOptions options;
+  options.plan.seed = 797'003'815;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
   RunOptions options;
   options.plan.seed = 794'012'178;
