@@ -728,10 +728,23 @@ void Elements::ConfirmIncrement(const Element& element, const Sibling& blind) {
   sibling.timestamp = std::min(blind.timestamp, terms_->timestamp);
 }
 
-void Elements::ConfirmBlindAdditions() {
+bool Elements::ConfirmValueInPlace(const Element& element) {
+  const Sibling* const base = BaseOf(element);
+  if (base == nullptr || !IsBlind(*base) || type_ == Type::kHyperLogLog) return false;
+  for (size_t place = element.place; place != kNone; place = next_[place]) {
+    if (record_.siblings()[place].chain != 0) return false;
+  }
+  for (size_t place = element.place; place != kNone; place = next_[place]) {
+    dropped_[place] = &record_.siblings()[place] != base;
+  }
+  confirmed_in_place_.push_back(base->dot);
+  return true;
+}
+
+void Elements::ConfirmBlindAdditions(bool keeps_dots) {
   Begin(type_);
   for (Element& element : elements_) {
-    if (element.gone) continue;
+    if (element.gone || (keeps_dots && ConfirmValueInPlace(element))) continue;
     // A blind value that has lost against a later one goes without a trace.
     ConfirmValue(&element);
     for (size_t place = element.place; place != kNone; place = next_[place]) {
@@ -742,7 +755,7 @@ void Elements::ConfirmBlindAdditions() {
     }
   }
   if (!is_unconfirmed_) return;
-  // All siblings are dropped now, and the chunks have to follow.
+  // Nothing from before the blind additions is left, and the chunks have to follow.
   Expire(expires_at_);
   cleared_ = true;
 }
@@ -833,6 +846,7 @@ void Elements::Abandon() {
   dropped_.clear();
   added_.clear();
   expiry_changes_.clear();
+  confirmed_in_place_.clear();
 }
 
 void Elements::Finish(lattice::Record* record) {
@@ -855,6 +869,7 @@ void Elements::Finish(lattice::Record* record) {
     for (const size_t place : undecided) dropped_[place] = false;
   }
   for (const lattice::ExpiryChange& change : expiry_changes_) record->ChangeExpiry(change);
+  if (!confirmed_in_place_.empty()) ConfirmInPlace(confirmed_in_place_, record);
   std::pmr::vector<size_t> dropped(&arena_);
   for (size_t place = 0; place < dropped_.size(); ++place) {
     if (dropped_[place]) dropped.push_back(place);

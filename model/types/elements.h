@@ -218,8 +218,10 @@ class Elements {
   void Expire(WallTime expires_at);
   void ExpireField(const Element* field, WallTime expires_at);
   // Replaces all blind additions by ordinary elements, or removes them if they are dropped.
-  // Requires a collection, and a dot for each of them and one more.
-  void ConfirmBlindAdditions();
+  // Requires a collection, and a dot for each of them and one more. With `keeps_dots`, the value of
+  // an element without increments is confirmed in place, and is not written again.
+  void ConfirmBlindAdditions(bool keeps_dots);
+  std::span<const lattice::Dot> confirmed_in_place() const { return confirmed_in_place_; }
   // What ExpireField has changed without a new dot.
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
   // All that there was has gone, also what was not looked at.
@@ -279,6 +281,8 @@ class Elements {
   // blind value still wins when its hint arrives.
   void ConfirmValue(Element* element);
   void ConfirmIncrement(const Element& element, const lattice::Sibling& blind);
+  // False: the element has no blind value, or has other parts that still count.
+  bool ConfirmValueInPlace(const Element& element);
   void MakeAddedBlind();
 
   void Begin(Type type);
@@ -333,6 +337,7 @@ class Elements {
   std::pmr::vector<uint8_t> taken_back_{&arena_};  // of those
   size_t expiry_added_ = kNone;
   std::vector<lattice::ExpiryChange> expiry_changes_;
+  std::pmr::vector<lattice::Dot> confirmed_in_place_{&arena_};
 };
 
 }  // namespace eddy::types

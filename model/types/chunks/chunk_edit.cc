@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/number.h"
 
@@ -35,6 +36,11 @@ void AppendEditedDot(std::string* packed, const lattice::Dot& dot) {
 constexpr uint8_t kAddedAmount = 1;
 constexpr uint8_t kAddedWithMetadata = 2;
 constexpr uint8_t kAddedWithTimestamp = 4;
+
+// The command's name, its number of dots, the edit and, if there are any, the confirmed dots.
+bool HasWordsOfChunkEdit(std::span<const std::string_view> words) {
+  return words.size() == 3 || words.size() == 4;
+}
 
 std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
   ByteReader reader(packed);
@@ -147,18 +153,24 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendU64(&packed, static_cast<uint64_t>(expires_at.time_since_epoch().count()));
   }
   const std::string dots = std::to_string(edit.spends_dot ? size_t{1} : edit.added.size());
-  return PackWords(std::array<std::string_view, 3>{kChunkEdit, dots, packed});
+  std::string confirmed;
+  for (const lattice::Dot& dot : edit.confirmed) AppendEditedDot(&confirmed, dot);
+  const std::array<std::string_view, 4> words{kChunkEdit, dots, packed, confirmed};
+  return PackWords(std::span(words).first(confirmed.empty() ? 3 : 4));
 }
 
 uint64_t DotsOfChunkEdit(std::span<const std::string_view> words) {
-  const auto dots = words.size() == 3 ? ParseInteger(words[1]) : std::nullopt;
+  const auto dots = HasWordsOfChunkEdit(words) ? ParseInteger(words[1]) : std::nullopt;
   return dots && *dots > 0 ? static_cast<uint64_t>(*dots) : 0;
 }
 
 void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
                lattice::Excerpt* excerpt) {
-  auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
+  auto edit = HasWordsOfChunkEdit(words) ? ReadChunkEdit(words[2]) : std::nullopt;
   if (!edit) return;
+  ByteReader confirmed(words.size() == 4 ? words[3] : std::string_view());
+  while (confirmed.ok() && !confirmed.AtEnd()) edit->confirmed.push_back(ReadEditedDot(&confirmed));
+  if (!confirmed.ok()) return;
   edit->spends_dot = DotsOfChunkEdit(words) > edit->added.size();
   EditChunk(&*edit, terms, excerpt);
 }
@@ -167,6 +179,7 @@ void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerp
   if (edit->added.size() > terms.dots) return;
   if (std::exchange(edit->spends_dot, false) && edit->empty())
     return SpendDot(terms, &excerpt->ReadAll());
+  if (!edit->confirmed.empty()) ConfirmInPlace(edit->confirmed, &excerpt->ReadAll());
   std::ranges::sort(edit->dropped);
   const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
   if (!edit->expiry_changes.empty()) {

@@ -37,11 +37,14 @@ struct ChunkEdit {
   // then keeps only what was added later.
   std::vector<lattice::Mark> marks = {};
   std::vector<lattice::ExpiryChange> expiry_changes = {};
+  // Blind values that become ordinary elements (model/types/structures/blind_additions.h).
+  std::vector<lattice::Dot> confirmed = {};
   // An absent key has held something in between. Its context gains a dot, which WATCH notices.
   bool spends_dot = false;
 
   bool empty() const {
-    return levels == 0 && dropped.empty() && added.empty() && expiry_changes.empty() && !spends_dot;
+    return levels == 0 && dropped.empty() && added.empty() && expiry_changes.empty() &&
+           confirmed.empty() && !spends_dot;
   }
 };
 

@@ -7,6 +7,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/contents_change.h"
 #include "model/types/renewal.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/scores.h"
 
@@ -41,7 +42,7 @@ WallTime ExpiryOfLastField(const std::vector<Sibling>& siblings) {
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
-  auto& [excerpt, contents, dropped, expiry_changes, number] = row->second;
+  auto& [excerpt, contents, dropped, expiry_changes, confirmed, number] = row->second;
   Record& record = excerpt.record();
   changed_ = true;
   std::vector<size_t> places;
@@ -57,13 +58,18 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   }
   bytes_added_ += changes.bytes;
   const ContentsChange counted(excerpt, places, changes.added);
-  const bool counts_changes = changes.expiry_changes.empty() && counted.CountsApart();
+  const bool counts_changes =
+      changes.expiry_changes.empty() && changes.confirmed.empty() && counted.CountsApart();
   if (counts_changes) counted.ApplyTo(terms_.now, &contents);
   const Record before = excerpt.whole() || record.siblings().empty() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   for (const lattice::ExpiryChange& change : changes.expiry_changes) {
     record.ChangeExpiry(change);
     expiry_changes.push_back(change);
+  }
+  if (!changes.confirmed.empty()) {
+    ConfirmInPlace(changes.confirmed, &record);
+    confirmed.insert(confirmed.end(), changes.confirmed.begin(), changes.confirmed.end());
   }
   if (row == own_row()) {
     root_index_.reset();
@@ -93,10 +99,10 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
       ByScore(Elements(record, terms_.now)));
 }
 
-void ChunkedKey::ClearAll() {
-  Rows::value_type* const own = own_row();
-  if (!own->second.record().siblings().empty())
-    Change(own, {.dropped = DotsOf(own->second.record())});
+void ChunkedKey::ClearAll(std::span<const Dot> kept) {
+  std::vector<Dot> dropped = DotsOf(root().record());
+  std::erase_if(dropped, [kept](const Dot& dot) { return std::ranges::count(kept, dot) > 0; });
+  if (!dropped.empty()) Change(own_row(), {.dropped = std::move(dropped)});
   ClearChunks();
 }
 
@@ -124,7 +130,8 @@ void ChunkedKey::ClearChunks() {
 
 bool ChunkedKey::MoveElements() {
   const Type type = ShownOf(root().contents.counts);
-  const bool is_oversized = root().contents.counts[type] > size_t{3} * limits_.elements;
+  const bool is_oversized =
+      root().contents.counts[type] > ChunkLimits::kOversizeFactor * limits_.elements;
   // The old elements of a list or stream leave by themselves.
   const bool is_named = type != Type::kList && type != Type::kStream;
   if (moved_elements_ || !is_oversized || !is_named || limits_.elements == 0) return true;
@@ -160,8 +167,11 @@ ChunkedKey::Scattering ChunkedKey::BeginScatter(Elements* key) {
   if (marks_removals_ && key->needs_removal_mark() && book_ != nullptr) book_->NoteChange();
   key->Finish(&view_);
   Scattering scattering{.cleared = key->cleared(), .elements = key->expiry_changes().size()};
+  const std::span<const Dot> confirmed = key->confirmed_in_place();
+  if (!confirmed.empty())
+    scattering.changes[own_row()].confirmed.assign(confirmed.begin(), confirmed.end());
   if (scattering.cleared) {
-    ClearAll();
+    ClearAll(confirmed);
   } else {
     auto left = view_.siblings().begin();
     auto last = scattering.changes.end();  // neighbouring dots mostly share a row
@@ -331,7 +341,9 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
   edits.reserve(rows_.size());
   for (const auto& [chunk, row] : rows_) {
     Edit edit{.chunk = chunk,
-              .edit = {.dropped = row.dropped, .expiry_changes = row.expiry_changes}};
+              .edit = {.dropped = row.dropped,
+                       .expiry_changes = row.expiry_changes,
+                       .confirmed = row.confirmed}};
     if (chunk.empty() && levels_ > levels_before_) edit.edit.levels = levels_;
     for (const Sibling& sibling : row.record().siblings()) {
       if (sibling.dot.actor != terms_.author.actor) continue;

@@ -8,6 +8,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
 #include "model/types/reach.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/scores.h"
 
 namespace eddy::types {
@@ -22,6 +23,16 @@ constexpr size_t kUncountedCommandsMax = 256;
 constexpr size_t kDeferredChunksMax = 512;
 // Read along with those that a command needs, so that not every pop waits for one.
 constexpr size_t kDeferredChunksAhead = 4;
+
+// A blind sibling is left out, because another leader may make an element of it under the same dot.
+std::vector<lattice::Dot> CheckedDotsOf(const lattice::Record& root) {
+  std::vector<lattice::Dot> dots;
+  dots.reserve(root.siblings().size());
+  for (const lattice::Sibling& sibling : root.siblings()) {
+    if (!IsBlind(sibling)) dots.push_back(sibling.dot);
+  }
+  return dots;
+}
 
 }  // namespace
 
@@ -127,7 +138,7 @@ void ChunkedKey::Counted() {
   if (!book_->whole()) {
     book_->BecomeWhole();
     book_->Keep();
-    if (book_->checked() != nullptr) *book_->checked() = DotsOf(root().record());
+    if (book_->checked() != nullptr) *book_->checked() = CheckedDotsOf(root().record());
     if (changed_uncounted_) book_->NoteChange();
   }
   if (lacking_.order) book_->BecomeOrdered();
@@ -149,7 +160,7 @@ void ChunkedKey::CheckMergedElements() {
     }
     if (book_->doubled().emplace(NameIn(sibling)).second) settled_ = false;
   }
-  *checked = DotsOf(root().record());
+  *checked = CheckedDotsOf(root().record());
 }
 
 bool ChunkedKey::CountForeignChanges() {

@@ -465,9 +465,16 @@ bool ChunkedKey::ConfirmBlindAdditions() {
       levels_ == 0 && (limits_.elements == 0 || blind_siblings_ <= limits_.elements);
   if (blind_siblings_ == 0 || is_small) return true;
   std::vector<std::string_view> names;
+  size_t bytes = root().contents.bytes;
   for (const Sibling& sibling : root().record().siblings()) {
-    if (IsBlind(sibling)) names.push_back(NameIn(sibling));
+    if (!IsBlind(sibling)) continue;
+    names.push_back(NameIn(sibling));
+    bytes += BytesOf(sibling);
   }
+  // A moved value survives a concurrent removal, but each command pays for a large own record.
+  const bool has_room =
+      root().contents.siblings + names.size() <= ChunkLimits::kOversizeFactor * limits_.elements &&
+      bytes <= ChunkLimits::kOversizeFactor * limits_.bytes();
   std::vector<Seen> seen;
   if (!GatherNames(names, &seen)) return false;
   View(std::move(seen));
@@ -475,7 +482,7 @@ bool ChunkedKey::ConfirmBlindAdditions() {
   Elements key(view_, terms_, beyond_);
   blind_siblings_ = 0;
   if (key.type() == Type::kNone || key.type() == Type::kString) return true;
-  key.ConfirmBlindAdditions();
+  key.ConfirmBlindAdditions(/*keeps_dots=*/has_room);
   Finish(&key);
   return true;
 }

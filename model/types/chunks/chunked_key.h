@@ -173,6 +173,7 @@ class ChunkedKey {
     Contents contents = {};                  // of all of it
     std::vector<lattice::Dot> dropped = {};  // of those that it came with
     std::vector<lattice::ExpiryChange> expiry_changes = {};
+    std::vector<lattice::Dot> confirmed = {};
     size_t number = 0;  // in the order in which the rows were made
 
     const lattice::Record& record() const { return excerpt.record(); }
@@ -196,6 +197,7 @@ class ChunkedKey {
     std::vector<lattice::Sibling> added = {};
     size_t bytes = 0;  // of those
     std::vector<lattice::ExpiryChange> expiry_changes = {};
+    std::vector<lattice::Dot> confirmed = {};  // blind values, in place
   };
   // Not by address, on which the slices of a command must not depend.
   struct RowOrder {
@@ -363,7 +365,8 @@ class ChunkedKey {
   Scattering BeginScatter(Elements* key);
   // Handles about so many elements. True: the rows have all changes.
   bool Scatter(Scattering* scattering, size_t elements);
-  void ClearAll();
+  // `kept`: siblings of the key's own record.
+  void ClearAll(std::span<const lattice::Dot> kept = {});
   void ClearChunks();
   // In a linearizable bucket: moves some elements to chunks if the key's own record has far too
   // many, as it may after an upgrade from 0.1. False: a chunk has to be fetched first.

@@ -62,6 +62,8 @@ struct ChunkLimits {
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }
+  // The key's own record may exceed both limits by this factor before elements are moved out.
+  static constexpr size_t kOversizeFactor = 3;
   // Of a read's reply, and of what a program adds.
   size_t bytes_in_memory_max() const { return std::max(reach_bytes, kRecordBytesMax); }
 };

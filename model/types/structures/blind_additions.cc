@@ -2,11 +2,29 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "model/types/string_notes.h"
 
 namespace eddy::types {
+
+void ConfirmInPlace(std::span<const lattice::Dot> dots, lattice::Record* record) {
+  const std::set<lattice::Dot> wanted(dots.begin(), dots.end());
+  lattice::CausalContext context;
+  std::vector<lattice::Sibling> confirmed;
+  for (const lattice::Sibling& blind : record->siblings()) {
+    if (!IsBlind(blind) || !wanted.contains(blind.dot)) continue;
+    context.Add({blind.dot.actor, blind.dot.counter - 1, blind.dot.counter});
+    lattice::Sibling& ordinary = confirmed.emplace_back(blind);
+    // Both changes raise the sibling's rank in a join.
+    ordinary.field.front() = OrdinaryTagOf(blind);
+    ordinary.expires_at = lattice::Sibling::kNever;
+  }
+  record->Join(*lattice::Record::FromParts(std::move(context), std::move(confirmed)));
+}
 
 BlindCollection::BlindCollection(const lattice::Record& record, WallTime now) : now_(now) {
   std::optional<WallTime> key_until;

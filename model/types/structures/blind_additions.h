@@ -15,6 +15,7 @@
 #pragma once
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 
 #include "base/time.h"
@@ -36,6 +37,11 @@ inline char OrdinaryTagOf(const lattice::Sibling& blind) {
 inline void MakeBlind(lattice::Sibling* element) {
   element->field.front() = static_cast<char>(element->field.front() - 'a' + 'A');
 }
+
+// Makes ordinary elements of the blind values with these dots, in the key's own record. They keep
+// their dots, and a join prefers the ordinary form. So two leaders that confirm one addition make
+// one sibling, which a removal by either ends. Skips any dot that is no blind sibling.
+void ConfirmInPlace(std::span<const lattice::Dot> dots, lattice::Record* record);
 
 // Whether the record says nothing about the key but that somebody has added to it.
 inline bool HasOnlyBlindAdditions(const lattice::Record& record) {

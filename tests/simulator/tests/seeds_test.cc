@@ -166,6 +166,13 @@ TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
   EXPECT_EQ(RunSeed(760'408'018).violation, "");
 }
 
+TEST(PinnedSeeds, KeepAMemberRemovedWhileAnotherLeaderConfirmsItsBlindAddition) {
+  RunOptions options;
+  options.plan.seed = 793'007'081;
+  options.plan.linearizable = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -240,6 +241,99 @@ TEST(BlindAdditions, CountOnceWhicheverHintsEachLeaderHasWhenItTakesThemIn) {
     const std::string reply = leaders[0].Run({is_hash ? "HGET" : "ZSCORE", "19"});
     const ReplyValue value = ReplyReader(reply).Next().value_or(ReplyValue());
     ASSERT_EQ(ParseFloat(value.text).value_or(value.real), sum);
+  }
+}
+
+// The commands of a set, a hash or a sorted set.
+struct NamedCommands {
+  AddedType type;
+
+  Words Add(const std::string& name) const {
+    if (type == AddedType::kSet) return {"SADD", name};
+    return type == AddedType::kHash ? Words{"HSET", name, "1"} : Words{"ZADD", "1", name};
+  }
+  Words Remove(const std::string& name) const { return {Pick({"SREM", "HDEL", "ZREM"}), name}; }
+  Words Count() const { return {Pick({"SCARD", "HLEN", "ZCARD"})}; }
+  const char* Pick(std::array<const char*, 3> names) const {
+    return names.at(static_cast<size_t>(type));
+  }
+};
+
+TEST(BlindAdditions, StayRemovedWhileAnotherLeaderTakesThemIn) {
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    Random random(seed);
+    ChunkedReplica::ResetClock();
+    ChunkedReplica remover(1);
+    ChunkedReplica other(2);
+    ChunkedReplica fallback(3);
+    const NamedCommands commands{static_cast<AddedType>(random.Below(3))};
+    std::set<std::string> members;
+    const auto add = [&](ChunkedReplica* replica, const std::string& name) {
+      replica == &fallback ? replica->RunOnOwnRecord(commands.Add(name), true)
+                           : replica->Run(commands.Add(name));
+      members.insert(name);
+    };
+    for (uint64_t left = random.Below(20); left > 0; --left) add(&other, std::to_string(left));
+    if (random.Chance(1, 5)) {
+      other.Run({"PEXPIRE", "1"});
+      AdvanceAll({&remover, &other, &fallback}, 10);
+      members.clear();
+    }
+    remover.Join(other, nullptr);
+    // The key may be small for one leader and large for the other.
+    for (uint64_t left = random.Below(8); left > 0 && !members.empty(); --left) {
+      add(&other, fmt::format("late{}", left));
+    }
+    std::set<std::string> blind;
+    for (uint64_t left = random.Between(1, 8); left > 0; --left) {
+      add(&fallback, *blind.insert(std::to_string(random.Below(30))).first);
+    }
+    remover.Join(fallback, nullptr);
+    other.Join(fallback, nullptr);
+
+    other.Run(commands.Count());
+    for (const std::string& name : blind) {
+      if (random.Chance(1, 2)) continue;
+      ASSERT_EQ(NumberAfter(&remover, commands.Remove(name)), 1);
+      members.erase(name);
+    }
+    other.Join(remover, nullptr);
+    ASSERT_EQ(NumberAfter(&other, commands.Count()), members.size());
+    for (const std::string& name : members)
+      ASSERT_EQ(NumberAfter(&other, commands.Remove(name)), 1);
+  }
+}
+
+TEST(BlindAdditions, MoveToChunksOnlyIfTheKeysOwnRecordHasNoRoomForThem) {
+  const NamedCommands commands{AddedType::kSet};
+  const size_t room = ChunkLimits::kOversizeFactor * kFew.elements;
+  for (const size_t elements : {room, room + 1}) {
+    ChunkedReplica primary(1);
+    ChunkedReplica fallback(2);
+    for (size_t i = 0; i < elements; ++i) {
+      fallback.RunOnOwnRecord(commands.Add(std::to_string(i)), true);
+    }
+    primary.Join(fallback, nullptr);
+    primary.Run(commands.Count());
+    EXPECT_EQ(NumberAfter(&primary, commands.Count()), elements);
+    const std::vector<lattice::Sibling>& own = primary.rows[""].siblings();
+    EXPECT_FALSE(std::ranges::any_of(own, IsBlind));
+    EXPECT_EQ(std::ranges::count_if(own, IsElement), elements == room ? room : kFew.elements);
+  }
+}
+
+TEST(BlindAdditions, WithLargeValuesMoveToChunksToo) {
+  const size_t room = ChunkLimits::kOversizeFactor * kFew.bytes();
+  for (const size_t bytes : {room - 200, room}) {
+    ChunkedReplica primary(1);
+    ChunkedReplica fallback(2);
+    for (int i = 0; i < 20; ++i) primary.Run({"HSET", std::to_string(i), "1"});
+    fallback.RunOnOwnRecord({"HSET", "photo", std::string(bytes, 'x')}, true);
+    primary.Join(fallback, nullptr);
+    EXPECT_EQ(NumberAfter(&primary, {"HSTRLEN", "photo"}), bytes);
+    EXPECT_EQ(std::ranges::count(primary.rows[""].siblings(), "hphoto", &lattice::Sibling::field),
+              bytes < room ? 1 : 0);
   }
 }
 
