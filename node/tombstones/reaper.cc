@@ -348,7 +348,9 @@ bool Reaper::StartExpiredRow(OpContext& context) {
 // --- The rounds
 
 void Reaper::BeginLevelling(MonotonicTime now) {
-  if (step_ != Step::kIdle || found_.empty() || !to_remove_.empty()) return;
+  if (step_ != Step::kIdle || !to_remove_.empty()) return;
+  if (batches_ == 0 && !of_this_round_.empty()) of_this_round_ = {};
+  if (found_.empty()) return;
   const bool is_full = found_.size() >= kRoundKeysMax || found_bytes_ >= kRoundKeyBytesMax;
   if (!is_full && !scan_.done() && now < found_at_ + std::chrono::seconds(1)) return;
   // Every round asks every member, so a larger ring takes fewer and larger ones. The pause stays
@@ -360,6 +362,7 @@ void Reaper::BeginLevelling(MonotonicTime now) {
   began_at_ = now;
   is_full_ = is_full;
   step_ = Step::kLevelling;
+  of_this_round_ = std::exchange(of_next_round_, {});
   std::ranges::stable_sort(found_, {}, &Found::owners);
   for (Found& found : std::exchange(found_, {})) {
     (found.goes_as_it_is ? to_confirm_ : to_level_).push_back(std::move(found));
@@ -517,6 +520,7 @@ void Reaper::GiveUp() {
     for (const Found& found : std::exchange(*keys, {})) FindAgain(found);
   }
   found_bytes_ = 0;
+  of_next_round_.clear();
   // What is under way adds to `level_`, which no round that has begun may see.
   step_ = batches_ + rows_ == 0 ? Step::kIdle : Step::kLevelling;
 }

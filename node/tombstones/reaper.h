@@ -42,6 +42,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -196,6 +197,10 @@ class Reaper final : public Activity {
   std::deque<Found> found_;
   size_t found_bytes_ = 0;
   MonotonicTime found_at_;  // the first of them
+  // Hashes of the records that were found for the next round, and for this one. A key is visited
+  // again and again while it waits, and its duplicates would make each round slower than the last.
+  std::unordered_set<uint64_t> of_next_round_;
+  std::unordered_set<uint64_t> of_this_round_;
   std::deque<Found> to_confirm_;
   std::deque<Found> to_level_;
   std::deque<Found> level_;  // all owners hold the same

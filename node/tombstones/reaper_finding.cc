@@ -337,6 +337,8 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
     to_release_.push_back(std::move(found));
     return true;
   }
+  const uint64_t hash = Hash64(found.key, found.digest.low);
+  if (of_this_round_.contains(hash) || !of_next_round_.insert(hash).second) return true;
   if (found_.empty()) found_at_ = context.now.monotonic;
   found_bytes_ += found.key.size();
   found_.push_back(std::move(found));

@@ -395,6 +395,30 @@ TEST_F(ReaperTest, AFenceThatOneHasNotPassedHoldsItBack) {
   ExpectKept();
 }
 
+// As with an index or a cache, whose tombstones are visited more often than a slow round ends.
+class EagerReaperTest : public ReaperTest {
+ protected:
+  EagerReaperTest() : ReaperTest(Eager()) {}
+
+  static NodeOptions Eager() {
+    NodeOptions options = Options();
+    options.reap_after = seconds(1);
+    return options;
+  }
+};
+
+TEST_F(EagerReaperTest, AKeyThatIsFoundAgainDuringItsRoundGetsNoOther) {
+  Pass(seconds(8));
+  EXPECT_THAT(Confirm(true), SizeIs(1));
+  bench_.Advance(std::chrono::milliseconds(5));
+  Answer(false);
+  Answer(true);
+  Pass(seconds(3));
+  const auto requests = bench_.Sent<wire::SweepRequest>(Bench::Peer(2));
+  ASSERT_THAT(requests, SizeIs(1));
+  EXPECT_TRUE(requests[0].remove);
+}
+
 TEST_F(ReaperTest, AMemberThatIsAwayHoldsItBack) {
   bench_.PeerDown(Bench::Peer(3));
   Pass(3 * kAfter);
