@@ -1,6 +1,7 @@
 #include "node/background/handover.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "node/background/partition_page.h"
@@ -12,6 +13,26 @@
 #include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
+
+namespace {
+
+bool CanReachAll(const Peers& peers, std::span<const PeerIndex> members) {
+  return std::ranges::all_of(members, [&](PeerIndex member) { return peers.Reachable(member); });
+}
+
+// Whether this node has the only copy outside the zone of the `present` owners, until an absent one
+// has it too. A write was acknowledged by two zones (node/quorum/second_zone.h), and a move must not
+// undo that. Requires a present owner.
+bool IsSecondZoneOf(const Peers& peers, std::span<const PeerIndex> present,
+                    std::span<const PeerIndex> owners) {
+  const auto is_outside = [&](PeerIndex member) {
+    return peers.ZoneOf(member) != peers.ZoneOf(present.front());
+  };
+  return is_outside(kSelf) && std::ranges::none_of(present, is_outside) &&
+         std::ranges::any_of(owners, is_outside);
+}
+
+}  // namespace
 
 HandoverRow::HandoverRow(Setting setting, const Topology& topology)
     : setting_(std::move(setting)),
@@ -191,17 +212,18 @@ void Handover::Follow(const std::vector<ReplicaCount>& counts) {
     std::erase_if(foreign, [&](ReplicaCount n) {
       return std::ranges::count(topology.Owners({partition}, n), kSelf) > 0;
     });
-    if (foreign.empty()) {
-      todo_.erase(partition);
-    } else if (!is_step || foreign != foreign_[partition]) {
+    if (!is_step || foreign != foreign_[partition]) {
       todo_.insert(partition);
+      held_up_.erase(partition);
     }
+    if (foreign.empty()) todo_.erase(partition);
     foreign_[partition] = std::move(foreign);
   }
   reading_.reset();
   scanning_ = false;
   failed_ = false;
   progressed_ = false;
+  skipped_.clear();
   at_end_ = false;
   page_.clear();
   unchecked_ = false;
@@ -212,6 +234,7 @@ void Handover::Follow(const std::vector<ReplicaCount>& counts) {
 void Handover::NoteForeign(uint32_t partition) {
   ++notes_;
   ++notes_in_[partition];
+  held_up_.erase(partition);
   todo_.insert(partition);
 }
 
@@ -242,15 +265,25 @@ std::optional<storage::StoreVerb> Handover::NextScan(OpContext& context) {
     if (failed_) {
       todo_.insert(*reading_);
       if (!progressed_) not_before_ = context.now.monotonic + kPause;
+    } else if (!skipped_.empty() && todo_.insert(*reading_).second) {
+      held_up_[*reading_] = skipped_;
     }
     reading_.reset();
+    skipped_.clear();
     failed_ = progressed_ = at_end_ = false;
     return std::nullopt;
   }
   if (!reading_) {
     if (todo_.empty()) return std::nullopt;
-    reading_ = *todo_.begin();
-    todo_.erase(todo_.begin());
+    const auto next = std::ranges::find_if_not(
+        todo_, [&](uint32_t partition) { return IsHeldUp(context.peers, partition); });
+    if (next == todo_.end()) {
+      not_before_ = context.now.monotonic + kPause;
+      return std::nullopt;
+    }
+    reading_ = *next;
+    held_up_.erase(*next);
+    todo_.erase(next);
     from_.clear();
   }
   scanning_ = true;
@@ -290,13 +323,19 @@ std::vector<PeerIndex> Handover::ReceiversOf(const Peers& peers, uint32_t partit
   const Topology& topology = setting_.topology;
   std::vector<PeerIndex> owners = topology.Owners({partition}, n);
   if (std::ranges::count(owners, kSelf) > 0) return {};
-  const auto is_absent = [&](PeerIndex owner) { return !peers.Reachable(owner); };
-  const auto absent = static_cast<size_t>(std::ranges::count_if(owners, is_absent));
-  if (absent > 0 && topology.moves_by_partition() &&
-      2 * absent < topology.Readers({partition}, n).size()) {
-    std::erase_if(owners, is_absent);
-  }
-  return owners;
+  if (!topology.moves_by_partition() || CanReachAll(peers, owners)) return owners;
+  std::vector<PeerIndex> present = owners;
+  const size_t absent =
+      std::erase_if(present, [&](PeerIndex one) { return !peers.Reachable(one); });
+  const bool is_minority = 2 * absent < topology.Readers({partition}, n).size();
+  return is_minority && !IsSecondZoneOf(peers, present, owners) ? present : owners;
+}
+
+bool Handover::IsHeldUp(const Peers& peers, uint32_t partition) const {
+  const auto left = held_up_.find(partition);
+  return left != held_up_.end() && std::ranges::none_of(left->second, [&](ReplicaCount n) {
+           return CanReachAll(peers, ReceiversOf(peers, partition, n));
+         });
 }
 
 void Handover::StartCheck(OpContext& context) {
@@ -311,9 +350,7 @@ void Handover::StartCheck(OpContext& context) {
     owners_ = ReceiversOf(context.peers, *reading_, n);
     if (!owners_.empty()) break;
   }
-  const bool all_reachable =
-      std::ranges::all_of(owners_, [&](PeerIndex owner) { return context.peers.Reachable(owner); });
-  if (owners_.empty() || !all_reachable) return;
+  if (owners_.empty() || !CanReachAll(context.peers, owners_)) return;
   const auto leaf = [&](const Row& row) {
     return storage::LeafOf(storage::TokenOfKey(row.key), partition_bits_);
   };
@@ -352,6 +389,11 @@ bool Handover::StartRow(OpContext& context) {
       continue;
     }
     std::vector<PeerIndex> owners = ReceiversOf(context.peers, *reading_, n);
+    if (!CanReachAll(context.peers, owners)) {
+      if (std::ranges::count(skipped_, n) == 0) skipped_.push_back(n);
+      page_.pop_front();
+      continue;
+    }
     if (!context.budget.Take(context.now.monotonic, row.key.size() + row.record.size())) break;
     const bool held = row.holders > 0 && row.holders == owners.size() && owners == owners_;
     HandoverRow::Setting setting{.key = std::move(row.key),

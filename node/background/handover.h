@@ -3,8 +3,8 @@
 // that has left or does not own their key any more. A record goes only when every owner of its key
 // has said, durably, that it holds all of it; so a crash of either side at any moment repeats work
 // and loses nothing. Only a former replica does without an absent minority, because the new
-// replicas have copied from it already. The rows are in the store; what is here is only where to
-// look.
+// replicas have copied from it already, unless that would leave the record in one zone. The rows
+// are in the store; what is here is only where to look.
 //
 //   at its release ─ scan a page of a partition that is not ours ── ask its owners for it
 //        ▲                    ▲                                       │
@@ -148,6 +148,8 @@ class Handover final : public Activity {
 
   // The owners that must hold such a record before it goes. Empty if this node is one.
   std::vector<PeerIndex> ReceiversOf(const Peers& peers, uint32_t partition, ReplicaCount n) const;
+  // Whether all that is left of the partition needs a member that cannot be reached.
+  bool IsHeldUp(const Peers& peers, uint32_t partition) const;
   // Asks the owners of the page that was scanned, if that is to be done.
   void StartCheck(OpContext& context);
   bool StartRow(OpContext& context);
@@ -162,14 +164,18 @@ class Handover final : public Activity {
   // By partition: the numbers of replicas for which it is not ours.
   std::vector<std::vector<ReplicaCount>> foreign_;
   std::set<uint32_t> todo_;  // partitions to be looked at
+  // Of those, the ones that have only rows left whose receivers were absent: the rows' numbers of
+  // replicas. They are not read again meanwhile, and the others go first.
+  std::map<uint32_t, std::vector<ReplicaCount>> held_up_;
   // The one that is, until all that was found in it has gone or failed. Whatever comes to it
   // meanwhile puts it down to be looked at again.
   std::optional<uint32_t> reading_;
   bool scanning_ = false;
-  bool failed_ = false;      // something of it
-  bool progressed_ = false;  // a row of it is gone
-  std::string from_;         // where its next page begins
-  bool at_end_ = false;      // its last page was read
+  bool failed_ = false;                // something of it
+  bool progressed_ = false;            // a row of it is gone
+  std::vector<ReplicaCount> skipped_;  // of its rows whose receivers are absent
+  std::string from_;                   // where its next page begins
+  bool at_end_ = false;                // its last page was read
   std::deque<Row> page_;
   bool unchecked_ = false;  // its owners are still to be asked
   Segment segment_;         // what they are asked for

@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -169,15 +170,17 @@ void Topology::FindMachines() {
 void Topology::FindZones() {
   std::vector<size_t> zone_of(roles_.size());
   std::map<std::string_view, size_t> numbers;
+  std::set<std::string_view> with_data;
   for (const Live& live : live_) {
     for (size_t i = 0; i < live.peer_of.size(); ++i) {
       const ring::Member& member = live.layout.members()[i];
       // A write has its quorum within one region.
-      if (member.weight == 0 || RegionOf(live.peer_of[i]) != region()) continue;
+      if (RegionOf(live.peer_of[i]) != region()) continue;
       zone_of[live.peer_of[i].value] = numbers.emplace(member.zone, numbers.size()).first->second;
+      if (member.weight > 0) with_data.insert(member.zone);
     }
   }
-  has_zones_ = numbers.size() > 1;
+  has_zones_ = with_data.size() > 1;
   peers_->SetZones(has_zones_ ? std::move(zone_of) : std::vector<size_t>());
 }
 

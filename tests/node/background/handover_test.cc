@@ -143,6 +143,38 @@ TEST_F(HandoverTest, DoesNotPauseWhileABusyStoreRemovesSomeRows) {
 
 TEST_F(HandoverTest, PausesWhenNoRowCanBeRemoved) { EXPECT_FALSE(ScansAgainAfterRemoving(0)); }
 
+TEST_F(HandoverTest, LeavesAPartitionAloneWhileItsOwnersAreAbsent) {
+  OpContext context = Context();
+  for (const uint32_t partition : foreign_) handover_.NoteForeign(partition);
+  // Each call is late enough to end any pause.
+  const auto next_scan = [&] {
+    std::optional<storage::StoreVerb> scan;
+    for (int call = 0; call < 3 && !scan; ++call) {
+      context.now.monotonic += std::chrono::seconds(2);
+      scan = handover_.NextScan(context);
+    }
+    return scan;
+  };
+  const auto partition_of = [&](const storage::StoreVerb& scan) {
+    return layout_.PartitionOf(ring::Token{storage::TokenOfKey(scan.key)}).value;
+  };
+  const auto first = next_scan();
+  storage::StoreResult page{.id = first->id, .record = std::string()};
+  page.rows.push_back({.key = storage::EncodeKey({storage::TokenOfKey(first->key), "b", "a"}),
+                       .record = std::string()});
+  handover_.OnScanned(context, std::move(page));
+  handover_.Start(context);
+
+  const auto second = next_scan();
+  ASSERT_EQ(partition_of(second.value()), foreign_[1]);
+  handover_.OnScanned(context, {.id = second->id, .record = std::string()});
+  EXPECT_FALSE(next_scan().has_value());
+  EXPECT_EQ(handover_.left(), 1U);
+
+  for (const PeerIndex peer : topology_.others()) peers_.Up(peer);
+  EXPECT_EQ(partition_of(next_scan().value()), foreign_[0]);
+}
+
 TEST_F(HandoverTest, WhatIsNotedIsLookedAt) {
   EXPECT_THAT(Run([](uint32_t) {}), IsEmpty());
   handover_.NoteForeign(foreign_[0]);

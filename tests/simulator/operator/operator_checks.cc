@@ -199,6 +199,12 @@ std::optional<std::string> OperatorChecks::CommonState() const {
     if (!node->ready()) return std::nullopt;
     states.insert(OperatedCluster::StateOf(*node));
   }
+  // A node that has just been admitted is not among those until the layout has reached it.
+  for (const SimNode* node : cluster_.All()) {
+    const bool hears = node->running() && node != cluster_.isolated();
+    const bool is_admitted = cluster_.newest().Find(node->id()) != nullptr;
+    if (hears && is_admitted && node->layouts() == nullptr) return std::nullopt;
+  }
   return states.size() == 1 ? std::optional(*states.begin()) : std::nullopt;
 }
 

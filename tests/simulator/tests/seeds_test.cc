@@ -155,6 +155,20 @@ TEST(PinnedSeeds, LetTheFirstRegionRemoveARegionThatItCannotReach) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, KeepAWriteInTwoZonesWhileAReplicaLeaves) {
+  RunOptions options;
+  options.plan.seed = 799'160'034;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
+TEST(PinnedSeeds, JudgeAJoinOnlyWhenTheNewMemberKnowsOfIt) {
+  RunOptions options;
+  options.plan.seed = 799'163'753;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
   RunOptions options;
   options.plan.seed = 794'012'178;
