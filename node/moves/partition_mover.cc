@@ -184,8 +184,7 @@ bool PartitionMover::HasCopied(const OpContext& context, uint32_t partition, Rep
 // --- The steps of all
 
 bool PartitionMover::IsReady(uint32_t partition, const Move& move) const {
-  const ring::Epoch epoch =
-      move.has_switched ? table().Of({partition}).epoch : table().target_epoch();
+  const ring::Epoch epoch = EpochToFence(partition, move);
   const auto is_fenced = [&](PeerIndex replica) { return IsFenced(replica, epoch); };
   const auto is_ready = [&](const ReplicaChange& change) {
     if (move.has_switched || change.to.empty()) return IsCovered(change, is_fenced);
@@ -240,6 +239,26 @@ bool PartitionMover::HasGivenUpAll() const {
          (topology().settled() || fence_.fenced() >= table().target_epoch());
 }
 
+// An old replica is not fenced while another region lacks its writes (EpochFence::AwaitsRegions).
+// Its notice does not say so, but no other cause lasts that long.
+std::vector<PeerIndex> PartitionMover::AwaitedInOtherRegions(const Peers& peers, uint32_t partition,
+                                                             const Move& move) const {
+  std::vector<PeerIndex> awaited;
+  if (review_at_ < epoch_seen_at_ + 2 * fence_.patience()) return awaited;
+  const auto may_go_on = [&](PeerIndex replica) {
+    return !peers.Reachable(replica) || IsFenced(replica, EpochToFence(partition, move));
+  };
+  for (const ReplicaChange& change : move.changes) {
+    if (IsCovered(change, may_go_on)) continue;
+    const ring::RegionId own = topology().RegionOf(change.from.front());
+    for (const PeerIndex owner : topology().AllOwners({partition}, change.n)) {
+      const bool is_absent = topology().IsMember(owner) && !peers.Reachable(owner);
+      if (is_absent && topology().RegionOf(owner) != own) awaited.push_back(owner);
+    }
+  }
+  return awaited;
+}
+
 NodeMoves PartitionMover::Describe(const Peers& peers) const {
   NodeMoves described;
   for (const ring::PartitionState& state : table().states()) {
@@ -262,6 +281,9 @@ NodeMoves PartitionMover::Describe(const Peers& peers) const {
         if (IsCovered(change, is_up) && !NeedsAllSources(partition, change.n)) continue;
         moving.absent.insert(peers.IdOf(replica));
       }
+    }
+    for (const PeerIndex owner : AwaitedInOtherRegions(peers, partition, move)) {
+      moving.absent.insert(peers.IdOf(owner));
     }
   }
   for (const ring::Member& member : topology().newest().members()) {

@@ -61,6 +61,10 @@ class PartitionMover {
   bool IsFenced(PeerIndex member, ring::Epoch epoch) const {
     return notices_.Of(member).fenced >= epoch;
   }
+  // At which the old replicas must be fenced before the next step.
+  ring::Epoch EpochToFence(uint32_t partition, const Move& move) const {
+    return move.has_switched ? table().Of({partition}).epoch : table().target_epoch();
+  }
   template <class HasDone>
   bool IsCovered(const ReplicaChange& change, HasDone has_done) const {
     return change.IsCovered([this](PeerIndex peer) { return topology().IsMember(peer); }, has_done);
@@ -75,6 +79,9 @@ class PartitionMover {
   bool IsReady(uint32_t partition, const Move& move) const;
   ring::PartitionSteps ReadySteps() const;
   bool IsTimeToPropose(const OpContext& context, const ring::PartitionSteps& steps) const;
+  // The absent members of other regions that hold up the next step.
+  std::vector<PeerIndex> AwaitedInOtherRegions(const Peers& peers, uint32_t partition,
+                                               const Move& move) const;
 
   const MoveParts parts_;
   EpochFence fence_;

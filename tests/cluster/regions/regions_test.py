@@ -438,6 +438,18 @@ class ChangesTest(RegionsCase):
         self.assertEqual([node.name for node in self.cluster.nodes_in("eu") if stores(node, b"confidential")], [])
         self.wait_for_verdict(self.eu, "WORKING")
 
+    def test_a_move_that_waits_for_another_region_names_its_members(self):
+        self.start(("eu", "eu", "eu", "us"), verdict="DEGRADED")
+        self.set_bucket("create", "notes", "regions=eu:1,us:1")
+        self.kill("us")
+        client = self.client(self.eu)
+        for number in range(50):
+            client.ask("EDDY.PUT", "notes", number, "only in eu")
+        self.ctl(self.eu, "cluster", "leave", "n2", "--yes")
+        wait_until(lambda: b"wait for n4, which does not answer" in self.eu.ctl("transfers").stdout, "the cause to show", SECONDS)
+        self.restart("us")
+        self.ctl(self.eu, "cluster", "wait")
+
     def test_the_first_of_two_regions_is_lost(self):
         self.start()
         self.eu.put_new(self.VALUES)
