@@ -253,6 +253,24 @@ class MissingNodesTest(RunCase):
         self.assertEqual([node["name"] for node in self.backup(n1, "create")["nodes"]], ["n1", "n2", "n3"])
         self.assertEqual(self.backup(n1, "list")["partial"], [])
 
+    def test_a_backup_restarts_five_times_while_members_change(self):
+        n1, _n2 = self.enterContext(Cluster(2)).nodes
+        weights = []
+
+        def change_members(request):
+            # Each attempt begins with this object.
+            if weights and request.method == "PUT" and request.key.endswith(".partial"):
+                done(n1.ctl("cluster", "set-weight", "n2", str(weights.pop()), "--yes", "--wait"))
+
+        self.use_s3().fault = change_members
+        weights += range(10, 15)
+        self.assertEqual((len(self.backup(n1, "create")["nodes"]), weights), (2, []))
+        weights += range(20, 26)
+        self.assertIn("the members keep changing", str(self.backup(n1, "create", code=harness.REFUSED)))
+        self.assertEqual((len(self.backup(n1, "list")["backups"]), weights), (1, []))
+        self.backup(n1, "create")
+        self.assertEqual(self.backup(n1, "list")["partial"], [])
+
     def replace(self, asked, node):
         node.kill()
         shutil.rmtree(node.directory)
