@@ -38,6 +38,28 @@ Status CheckOwners(const LayoutParts& parts) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} replicas for {} partitions", parts.owners.size(), partitions));
   }
+  for (size_t i = 0; i < parts.owners.size(); ++i) {
+    const MemberIndex owner = parts.owners[i];
+    if (owner.value >= parts.members.size() || parts.members[owner.value].weight == 0) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("partition {} is owned by {}, which is not the index of a member "
+                              "with weight",
+                              i / each, owner.value));
+    }
+    for (size_t nearer = i - i % each; nearer < i; ++nearer) {
+      if (parts.owners[nearer] == owner) {
+        return Fail(Code::kInvalidArgument,
+                    fmt::format("partition {} is owned by {} twice", i / each, owner.value));
+      }
+    }
+  }
+  return {};
+}
+
+// CheckOwners, and that each partition has distinct zones first.
+Status CheckWalks(const LayoutParts& parts) {
+  if (Status status = CheckOwners(parts); !status) return status;
+  const size_t each = OwnersEach(parts);
   std::map<std::string_view, size_t> zones;
   for (const Member& member : parts.members) zones[member.zone] += member.weight > 0 ? 1 : 0;
   // Where in a walk each round begins: after all members that earlier rounds take.
@@ -47,19 +69,9 @@ Status CheckOwners(const LayoutParts& parts) {
   }
   for (size_t i = 0; i < parts.owners.size(); ++i) {
     const MemberIndex owner = parts.owners[i];
-    if (owner.value >= parts.members.size() || parts.members[owner.value].weight == 0) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("partition {} is owned by {}, which is not the index of a member "
-                              "with weight",
-                              i / each, owner.value));
-    }
     size_t round = 0;
     for (size_t nearer = i - i % each; nearer < i; ++nearer) {
       const MemberIndex other = parts.owners[nearer];
-      if (other == owner) {
-        return Fail(Code::kInvalidArgument,
-                    fmt::format("partition {} is owned by {} twice", i / each, owner.value));
-      }
       round += parts.members[other.value].zone == parts.members[owner.value].zone ? 1 : 0;
     }
     if (i % each < rounds[round]) {
@@ -80,7 +92,7 @@ Status CheckRegion(const LayoutParts& parts, const RegionParts& region) {
   const LayoutParts own = PartsOfRegion(parts, region);
   const bool holds_data =
       std::ranges::any_of(own.members, [](const Member& member) { return member.weight > 0; });
-  return holds_data || !own.owners.empty() ? CheckOwners(own) : Status();
+  return holds_data || !own.owners.empty() ? CheckWalks(own) : Status();
 }
 
 Status CheckRegions(const LayoutParts& parts) {
@@ -103,10 +115,10 @@ Status CheckRegions(const LayoutParts& parts) {
     return Fail(Code::kInvalidArgument, fmt::format("member {}: the layout has no region {}",
                                                     member.name, ShownRegionName(member.region)));
   }
-  return parts.regions.empty() ? CheckOwners(parts) : Status();
+  return parts.regions.empty() ? CheckWalks(parts) : Status();
 }
 
-Status CheckParts(const LayoutParts& parts) {
+Status CheckAllButReplicas(const LayoutParts& parts) {
   if (parts.version == 0) return Fail(Code::kInvalidArgument, "layout versions start at 1");
   if ((parts.version == 1) != (parts.origin == Digest())) {
     return Fail(Code::kInvalidArgument, "every layout but the first one names the first one");
@@ -116,7 +128,11 @@ Status CheckParts(const LayoutParts& parts) {
                 fmt::format("{} partition bits, the most is {} ({} partitions)",
                             parts.partition_bits, kPartitionBitsMax, kSlots));
   }
-  if (Status status = CheckMembers(parts.members); !status) return status;
+  return CheckMembers(parts.members);
+}
+
+Status CheckParts(const LayoutParts& parts) {
+  if (Status status = CheckAllButReplicas(parts); !status) return status;
   return CheckRegions(parts);
 }
 
@@ -385,6 +401,13 @@ Layout::Layout(LayoutParts parts) : parts_(std::move(parts)) {
 
 Result<Layout> Layout::Make(LayoutParts parts) {
   if (Status status = CheckParts(parts); !status) return std::unexpected(status.error());
+  return Layout(std::move(parts));
+}
+
+Result<Layout> Layout::MakeBlend(LayoutParts parts) {
+  Status status = CheckAllButReplicas(parts);
+  if (status) status = CheckOwners(parts);
+  if (!status) return std::unexpected(status.error());
   return Layout(std::move(parts));
 }
 

@@ -102,6 +102,9 @@ class Layout {
   // owners among the members, whose weight is not 0: each once, and distinct zones first, as Walk
   // has them.
   static Result<Layout> Make(LayoutParts parts);
+  // Likewise for the parts of a Blend, as a client receives them. Its partitions are of layouts
+  // with different zones, so their owners may come in any order. Requires parts without regions.
+  static Result<Layout> MakeBlend(LayoutParts parts);
 
   // The canonical encoding: equal layouts have equal bytes, so digests can be compared. Integers
   // are varints but for ids and digests (big-endian); strings are preceded by their length.

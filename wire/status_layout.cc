@@ -34,7 +34,7 @@ Result<ring::Layout> LayoutOf(const NodeStatus& status) {
   for (const uint32_t owner : status.owners) {
     parts.owners.push_back(ring::MemberIndex{static_cast<uint16_t>(owner)});
   }
-  auto layout = ring::Layout::Make(std::move(parts));
+  auto layout = ring::Layout::MakeBlend(std::move(parts));
   if (!layout) {
     return Fail(Code::kCorruption, "the status of a node shows no layout: " + layout.error().text);
   }

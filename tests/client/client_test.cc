@@ -560,6 +560,24 @@ TEST(ClientRouting, AStatusWithoutALayoutIsNoHarm) {
   EXPECT_EQ(client.layout(), nullptr);
 }
 
+TEST(ClientRouting, TakesTheReplicasOfPartitionsThatHaveMovedToOtherZones) {
+  // n2 leaves. The second partition has switched, and so has two replicas in one zone.
+  wire::NodeStatus status;
+  status.layout_version = 1;
+  status.partitions = 2;
+  for (const char* const zone : {"a", "b", "c", "a"}) {
+    const uint64_t number = status.members.size() + 1;
+    status.members.push_back(
+        {.id = {1, number}, .name = "n" + std::to_string(number), .zone = zone, .weight = 1});
+  }
+  status.owners = {0, 1, 2, 3, 2, 0};
+  const auto layout = LayoutOf(status);
+  ASSERT_TRUE(layout.has_value()) << layout.error().text;
+  std::vector<uint32_t> walk;
+  for (const ring::MemberIndex member : layout->Walk({1})) walk.push_back(member.value);
+  EXPECT_EQ(walk, (std::vector<uint32_t>{3, 2, 0, 1}));
+}
+
 TEST(ClientRouting, RefusesStatusesThatMakeNoLayout) {
   wire::NodeStatus status;
   EXPECT_FALSE(LayoutOf(status).has_value());

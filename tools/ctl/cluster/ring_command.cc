@@ -247,7 +247,7 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
     return output.Fail({Code::kUnavailable, "the node is not a member of a cluster"});
   }
   const BucketPlacement placement = AskBucketPlacement(global, *status, options);
-  if (placement.group) {
+  if (placement.group && !placement.has_fallbacks) {
     output.Note(
         "Other regions store this bucket, and only this node's region is shown. With a key, all "
         "its replicas are.");
