@@ -21,8 +21,8 @@ bool CanReachAll(const Peers& peers, std::span<const PeerIndex> members) {
 }
 
 // Whether this node has the only copy outside the zone of the `present` owners, until an absent one
-// has it too. A write was acknowledged by two zones (node/quorum/second_zone.h), and a move must not
-// undo that. Requires a present owner.
+// has it too. A write was acknowledged by two zones (node/quorum/second_zone.h), and a move must
+// not undo that. Requires a present owner.
 bool IsSecondZoneOf(const Peers& peers, std::span<const PeerIndex> present,
                     std::span<const PeerIndex> owners) {
   const auto is_outside = [&](PeerIndex member) {

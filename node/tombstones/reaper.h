@@ -199,8 +199,8 @@ class Reaper final : public Activity {
   MonotonicTime found_at_;  // the first of them
   // Hashes of the records that were found for the next round, and for this one. A key is visited
   // again and again while it waits, and its duplicates would make each round slower than the last.
-  std::unordered_set<uint64_t> of_next_round_;
-  std::unordered_set<uint64_t> of_this_round_;
+  std::unordered_set<uint64_t> of_next_round_;  // lookup only
+  std::unordered_set<uint64_t> of_this_round_;  // lookup only
   std::deque<Found> to_confirm_;
   std::deque<Found> to_level_;
   std::deque<Found> level_;  // all owners hold the same

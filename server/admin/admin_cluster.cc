@@ -263,6 +263,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
               {"checked", filling.checked},
               {"sources", sources},
               {"moves", ShowMoves(layouts->newest(), node, node.Moves())},
+              {"leaving", DescribeEmptyLeavers(*layouts, node)},
               {"missing_partitions", filling.missing},
               {"partition_bytes", partition_bytes},
               {"partitions_to_hand_over", report.partitions_to_hand_over},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -133,11 +134,13 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
                  {"silent", Json::array()},
                  {"moves", nullptr}};
   std::pair<uint64_t, uint64_t> furthest;  // the layout and the switches of `moves`
+  std::set<std::string> leaving;
   for (const auto& [name, said] : answers) {
     if (said.is_null()) {
       merged["silent"].push_back(name);
       continue;
     }
+    leaving.merge(said.value("leaving", std::set<std::string>()));
     if (const Json moves = said.value("moves", Json()); !moves.is_null()) {
       const std::pair reached(said.at("layout").get<uint64_t>(),
                               moves.at("switched").get<uint64_t>());
@@ -155,6 +158,7 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
           {{"node", name}, {"partitions", said.at("partitions_to_hand_over")}});
     }
   }
+  merged["leaving"] = leaving;
   merged["moving"] = !merged.at("receivers").empty() || !merged.at("handing_over").empty() ||
                      !merged.at("moves").is_null();
   return merged;
@@ -218,6 +222,9 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
     lines.push_back(
         fmt::format("{} is handing over data that it no longer owns: {} partition{} left to scan",
                     giver.at("node").get<std::string>(), partitions, partitions == 1 ? "" : "s"));
+  }
+  for (const Json& leaver : transfers.value("leaving", Json::array())) {
+    lines.push_back(leaver.get<std::string>());
   }
   for (const Json& silent : transfers.at("silent")) {
     lines.push_back(fmt::format("{} does not answer", silent.get<std::string>()));

@@ -30,8 +30,8 @@ struct TransferProgress {
 
 TransferEstimate EstimateTransfer(const TransferProgress& progress);
 
-// One object for all: `moving`, `receivers`, `handing_over`, `moves` and `silent`, the members
-// that did not answer. `answers`: each member's name with what it said, or null. Throws
+// One object for all: `moving`, `receivers`, `handing_over`, `moves`, `leaving` and `silent`, the
+// members that did not answer. `answers`: each member's name with what it said, or null. Throws
 // Json::exception where an answer is not what a node gives.
 nlohmann::ordered_json MergeTransfers(
     const std::vector<std::pair<std::string, nlohmann::ordered_json>>& answers);

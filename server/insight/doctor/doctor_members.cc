@@ -52,6 +52,14 @@ void ExaminePendingChanges(Diagnosis* diagnosis) {
     diagnosis->Warning(change, {"it continues by itself; to withdraw it, run: {}",
                                 Command("eddyctl cluster cancel")});
   }
+  for (const std::string& leaver : ListedByMembers(nodes, "leaving")) {
+    diagnosis->Warning(
+        leaver,
+        {"keep it running, because it may have the only copy of a write outside one zone. It "
+         "leaves when those members are up and have disk space, or are replaced; to keep it, give "
+         "it a weight: {}",
+         Command("eddyctl cluster set-weight NAME WEIGHT")});
+  }
   for (const std::string& order : ListedByMembers(nodes, "failed_orders")) {
     diagnosis->Warning(order, {"give the order again if you still want it, or dismiss it with: {}",
                                Command("eddyctl cluster clear")});

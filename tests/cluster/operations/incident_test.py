@@ -207,6 +207,13 @@ class DeadMemberTest(unittest.TestCase):
                 self.assertIn("is not in effect", waited.result())
         self.assertEqual([each["leaving"] for each in self.shown("members")], [False] * 4)
 
+    def test_the_tools_work_while_partitions_are_in_layouts_with_different_zones(self):
+        self.ctl("cluster set-zone n2 z1 --yes")
+        wait_until(lambda: (self.shown("moves") or {}).get("switched"), "some partitions to switch")
+        self.assertIn("for n4, which does not answer", self.ctl("status", code=None))
+        self.assertIn("partition", self.ctl("explain key1"))
+        self.assertNotIn("Other regions", self.ctl("ring"))
+
     def test_it_holds_up_only_its_own_partitions_and_no_later_order(self):
         self.ctl("cluster set-weight n1 30 --yes")
 
@@ -221,6 +228,28 @@ class DeadMemberTest(unittest.TestCase):
         wait_until(lambda: self.shown("versions")[-1] == 3, "the second change to begin")
         self.ctl("cluster leave n4 --force --yes --wait")
         self.assertEqual(len(self.shown("versions")), 1)
+
+
+class SecondZoneTest(unittest.TestCase):
+    ctl = IncidentTest.ctl
+    shown = IncidentTest.shown
+
+    def test_a_node_leaves_only_when_its_records_are_in_two_zones(self):
+        cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
+        self.n1, _, n3, _ = cluster.nodes
+        cluster.wait_for_format(20)
+        self.ctl("cluster set-zone n4 z1 --yes --wait")
+        self.n1.put_new({f"key{number}": "value" for number in range(20)})
+        n3.kill()
+        wait_until(lambda: [each["reachable"] for each in self.shown("members")].count(False) == 1, "n1 to miss n3")
+        self.ctl("cluster leave n2 --yes")
+        wait_until(lambda: self.shown("leaving"), "n2 to give up its partitions")
+        for command in ("transfers", "status", "members", "doctor"):
+            self.assertRegex(self.ctl(command, code=None), "n2 has given up its partitions.* may wait for n3")
+        self.assertIn("n2 is handing over data", self.ctl("transfers", code=None))
+        n3.restart()
+        self.ctl("cluster wait")
+        self.assertEqual({each["name"] for each in self.shown("members")}, {"n1", "n3", "n4"})
 
 
 if __name__ == "__main__":
