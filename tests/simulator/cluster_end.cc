@@ -95,7 +95,8 @@ void Cluster::BeginReadingBack() {
 // which is a time: so clocks that were wrong are set by now.
 void Cluster::BeginReaping() {
   for (const auto& node : nodes_) node->SetSkew({});
-  EnterPhase(Phase::kReaping, kReapMax);
+  // A tombstone that a fast clock has dated begins to age only at that time.
+  EnterPhase(Phase::kReaping, kReapMax + plan_.clock_skew_max);
 }
 
 void Cluster::OnPhase() {

@@ -169,6 +169,21 @@ TEST(PinnedSeeds, JudgeAJoinOnlyWhenTheNewMemberKnowsOfIt) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, EndABackfillWhosePageHasMoreRowsThanTheNodeTakes) {
+  RunOptions options;
+  options.plan.seed = 799'132'946;
+  options.plan.tables = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
+TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
+  RunOptions options;
+  options.plan.seed = 799'152'542;
+  options.plan.tables = options.plan.streams = true;
+  options.length = kStreamsLength;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
   RunOptions options;
   options.plan.seed = 794'012'178;

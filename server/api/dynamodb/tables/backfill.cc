@@ -14,6 +14,7 @@ namespace eddy::server {
 namespace {
 
 constexpr std::chrono::milliseconds kBackfillPoll{100};
+constexpr uint32_t kBackfillRowsMax = 128;  // of a page
 
 std::string ProgressKeyOf(uint64_t id) { return SystemKeyOf("backfill/" + std::to_string(id)); }
 
@@ -119,12 +120,21 @@ Task<Status> Backfill::Build(TableRef table, uint64_t id) {
   Result<Position> position = co_await loaded;
   if (!position) co_return std::unexpected(position.error());
   MonotonicTime saved_at = context_.now().monotonic;
+  uint32_t rows = kBackfillRowsMax;
   while (!position->rest.empty()) {
     const MonotonicTime begun_at = context_.now().monotonic;
     const TableRef current = catalogue_.Find(table->name);
     if (current == nullptr || current->id != table->id) co_return Status();
-    const Task<Status> page = FillPage(current, id, &*position);
+    const Task<Status> page = FillPage(current, id, rows, &*position);
     const Status filled = co_await page;
+    // The rows of a page run at once, so they alone may be more than the node takes.
+    if (!filled && filled.error().code == Code::kBusy && rows > 1) {
+      rows /= 2;
+      const Future<bool> pause = context_.Pause(kBackfillPoll);
+      co_await pause;
+      continue;
+    }
+    rows = std::min(rows + 1, kBackfillRowsMax);
     const MonotonicTime now = context_.now().monotonic;
     if (!filled || now >= saved_at + std::chrono::seconds(1)) {
       saved_at = now;
@@ -161,11 +171,11 @@ Task<Status> Backfill::Retire(TableRef table, uint64_t id) {
   co_return co_await changed;
 }
 
-Task<Status> Backfill::FillPage(TableRef table, uint64_t id, Position* position) {
-  constexpr uint32_t kRows = 128;
+Task<Status> Backfill::FillPage(TableRef table, uint64_t id, uint32_t rows_max,
+                                Position* position) {
   RowRange rest = position->rest;
   const RowRange range = rest.TakePartition(context_.host().front().layout().partition_bits());
-  wire::ClientRequest request = range.ListRequest(kRows);
+  wire::ClientRequest request = range.ListRequest(rows_max);
   // A write to a global table that has failed may be on a single replica, and spread later.
   std::get<wire::ListAction>(request.action).asks_everyone = !catalogue_.IsLinearizable(*table);
   const auto sent = context_.Submit(std::move(request), kBackgroundScope);

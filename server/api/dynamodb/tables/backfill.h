@@ -52,7 +52,7 @@ class Backfill {
   Task<bool> AwaitMembers(TableRef table);
   Task<bool> AwaitOtherRegions();
   Task<Result<Position>> Load(TableRef table, uint64_t id);
-  Task<Status> FillPage(TableRef table, uint64_t id, Position* position);
+  Task<Status> FillPage(TableRef table, uint64_t id, uint32_t rows_max, Position* position);
   // Returns whether the item is in the index. `replicas`: how many to read of a global table.
   Task<Result<bool>> FillRow(TableRef table, uint64_t id, std::string key, uint8_t replicas);
 
