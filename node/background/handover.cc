@@ -327,6 +327,8 @@ std::vector<PeerIndex> Handover::ReceiversOf(const Peers& peers, uint32_t partit
   std::vector<PeerIndex> present = owners;
   const size_t absent =
       std::erase_if(present, [&](PeerIndex one) { return !peers.Reachable(one); });
+  // While this region is being filled, the readers are in another one.
+  if (present.empty()) return owners;
   const bool is_minority = 2 * absent < topology.Readers({partition}, n).size();
   return is_minority && !IsSecondZoneOf(peers, present, owners) ? present : owners;
 }

@@ -155,11 +155,13 @@ TEST(PinnedSeeds, LetTheFirstRegionRemoveARegionThatItCannotReach) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
-TEST(PinnedSeeds, KeepAWriteInTwoZonesWhileAReplicaLeaves) {
-  RunOptions options;
-  options.plan.seed = 799'160'034;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
+TEST(PinnedSeeds, KeepAFormerReplicasRecordsWhileItsReceiversAreAbsent) {
+  for (const uint64_t seed : {799'160'034U, 799'361'804U}) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.has_operator = true;
+    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
+  }
 }
 
 TEST(PinnedSeeds, JudgeAJoinOnlyWhenTheNewMemberKnowsOfIt) {
