@@ -77,12 +77,38 @@ class PageRace {
     return has_ended ? ItemsOf(**page) : 0;
   }
 
+  // A page of two items lists item 0, and a row without an item in place of item 1. Before its next
+  // list is answered, items 1 and 2 are written. Returns the position of the page's last item.
+  size_t ScanPastEmptyRow() {
+    Put(0);
+    Put(1);
+    Write(1, ItemOperation::Kind::kDelete);
+    table_.RunFor(kMoment);
+    int lists = 0;
+    table_.Drop([&](NodeIndex, NodeIndex, const wire::PeerMessage& message) {
+      const auto* const list = std::get_if<wire::SegmentRequest>(&message);
+      return list != nullptr && !list->end.empty() && ++lists == 2;
+    });
+    const auto page = table_.Begin<server::ItemPage>(leader_, [](server::TableService* service) {
+      return service->reader().Scan({.table = service->catalogue().Find(kScratchTable), .limit = 2},
+                                    {});
+    });
+    EXPECT_TRUE(table_.RunUntil([&] { return lists == 2; }));
+    Put(1);
+    Put(2);
+    const bool has_ended = table_.RunUntil([&] { return page->has_value(); });
+    table_.Drop({});
+    if (!has_ended || ItemsOf(**page) != 2) return 0;
+    return PositionOf(tables::Value((**page)->items.back()));
+  }
+
  private:
   static constexpr Duration kMoment = std::chrono::milliseconds(50);
   static constexpr Duration kSettlingTime = std::chrono::seconds(20);
 
-  void Put(size_t item) {
-    const auto write = WriteOf(item, {.kind = ItemOperation::Kind::kPut, .number = item + 1});
+  void Put(size_t item) { Write(item, ItemOperation::Kind::kPut); }
+  void Write(size_t item, ItemOperation::Kind kind) {
+    const auto write = WriteOf(item, {.kind = kind, .number = item + 1});
     EXPECT_TRUE(table_.Call<tables::ItemResult>(leader_, [&](server::TableService* service) {
       return service->writer().Write({service->catalogue().Find(kScratchTable), write}, {});
     }));
@@ -126,6 +152,10 @@ TEST(PageRaces, TheItemReturnsIfThePageHidesTombstonesOrTrustsUnsettledRows) {
 
 TEST(PageRaces, APageThatShowsAnItemShowsThoseWrittenBeforeIt) {
   EXPECT_EQ(PageRace(PlantedBug::kNone).ScanDuringAppends(), 3U);
+}
+
+TEST(PageRaces, APageShowsAnItemThatIsWrittenWhereItsFirstListHasEnded) {
+  EXPECT_EQ(PageRace(PlantedBug::kNone).ScanPastEmptyRow(), 1U);
 }
 
 TEST(PageRaces, APageThatListsOnlyOnceSkipsAnItem) {

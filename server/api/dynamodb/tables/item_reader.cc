@@ -513,7 +513,15 @@ Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
   const Task<Result<size_t>> reading = ReadRows(filling, &list.rows);
   const Result<size_t> taken = co_await reading;
   if (!taken) co_return std::unexpected(taken.error());
-  if (list.is_last && *taken == list.rows.size()) {
+  const bool has_taken_all = list.is_last && *taken == list.rows.size();
+  // The last row may be that of an item which is just being written. The next list must not show
+  // the items that follow it without it, so that list begins with this row again.
+  const bool lists_last_again = filling->request.index == nullptr && !range->descends &&
+                                !(has_taken_all && ends_range) && *taken > 1 &&
+                                filling->last_row != list.rows[*taken - 1].key();
+  if (lists_last_again) {
+    range->SkipRow(list.rows[*taken - 2].record_key);
+  } else if (has_taken_all) {
     range->from = ends_range ? range->end : end;
   } else if (*taken > 0) {
     range->SkipRow(list.rows[*taken - 1].record_key);
