@@ -17,8 +17,8 @@ MonotonicTime OpContext::FallbackAt(MonotonicTime asked_at, MonotonicTime deadli
 void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply) {
   if (reply.error && context.router.RoutesAgain(context, origin, reply)) return;
   if (origin.answers_retries && context.recent.has_retries()) {
-    for (const Origin& retry : context.recent.TakeRetries(origin.request)) {
-      AnswerAndCount(context, retry, wire::ClientReply(reply));
+    for (const auto& retry : context.recent.TakeRetries(origin.request)) {
+      AnswerAndCount(context, retry.origin, wire::ClientReply(reply));
     }
   }
   if (origin.awaited_regions != 0 && !reply.error && reply.waiting == wire::Waiting::kNo) {

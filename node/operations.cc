@@ -5,6 +5,26 @@
 
 namespace eddy::node {
 
+namespace {
+
+// A try that a replica has refused during a move can come back when a later one is under way. Its
+// deadline is then the earlier one. Forwarders, commands and blocked clients keep their own time.
+void AnswerLateRetries(OpContext& context) {
+  const auto is_late = [&](const RecentRequests::Retry& retry) {
+    const Origin& origin = retry.origin;
+    return origin.Is<ToClient>() && !origin.command && !origin.waits_since && context.IsLate(retry);
+  };
+  for (const RecentRequests::Retry& retry : context.recent.TakeRetriesIf(is_late)) {
+    AnswerError(context, retry.origin,
+                {Code::kUnknownOutcome,
+                 "the deadline passed while another try of this write was under way; " +
+                     std::string(kReadOrRetry)},
+                0, 0);
+  }
+}
+
+}  // namespace
+
 uint64_t Operations::AddLeaseRow(const storage::Lease& lease) {
   const uint64_t id = NextId();
   Make<LeaseRow>(LeaseRow{lease});
@@ -58,6 +78,7 @@ void Operations::OnTick(OpContext& context) {
     return ended;
   };
   table_.EraseIf([&](Operation& operation) { return std::visit(tell, operation); });
+  if (recent_.has_retries()) AnswerLateRetries(context);
 }
 
 bool Operations::AnyPlacedBefore(uint64_t epoch) {

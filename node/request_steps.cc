@@ -156,7 +156,7 @@ bool RequestSteps::AcceptsWrite(OpContext& context, PlacedRequest& write,
 bool RequestSteps::RecogniseRetry(OpContext& context, Coordination* retry, RecentWrite* recent) {
   if (recent->state != RecentWrite::State::kUnderWay) return writes_.Repeat(context, retry, recent);
   context.counters.Add(Count::kRetriesRecognised);
-  context.recent.AddRetry(retry->origin);
+  context.recent.AddRetry({retry->origin, retry->deadline});
   return true;
 }
 

@@ -1,6 +1,7 @@
 #include "node/quorum/recent_requests.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace eddy::node {
@@ -75,6 +76,17 @@ void RecentRequests::End(RequestId id, uint64_t op, const wire::ClientReply& rep
   } else {
     Forget(id);
   }
+}
+
+std::vector<RecentRequests::Retry> RecentRequests::TakeRetriesIf(
+    const std::function<bool(const Retry&)>& is_wanted) {
+  std::vector<Retry> taken;
+  for (auto& [id, waiting] : retries_) {
+    std::ranges::copy_if(waiting, std::back_inserter(taken), is_wanted);
+    std::erase_if(waiting, is_wanted);
+  }
+  std::erase_if(retries_, [](const auto& each) { return each.second.empty(); });
+  return taken;
 }
 
 void RecentRequests::Grow() {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -63,16 +64,21 @@ class RecentRequests {
   void Forget(RequestId id);
   size_t size() const { return requests_.size(); }
 
+  struct Retry {
+    Origin origin;
+    MonotonicTime deadline;
+  };
   // The write is under way here, and this retry of it waits for the same answer.
-  void AddRetry(Origin retry) {
-    retry.answers_retries = false;
-    retries_[retry.request].push_back(retry);
+  void AddRetry(Retry retry) {
+    retry.origin.answers_retries = false;
+    retries_[retry.origin.request].push_back(retry);
   }
   bool has_retries() const { return !retries_.empty(); }
-  std::vector<Origin> TakeRetries(RequestId id) {
+  std::vector<Retry> TakeRetries(RequestId id) {
     auto waiting = retries_.extract(id);
-    return waiting ? std::move(waiting.mapped()) : std::vector<Origin>();
+    return waiting ? std::move(waiting.mapped()) : std::vector<Retry>();
   }
+  std::vector<Retry> TakeRetriesIf(const std::function<bool(const Retry&)>& is_wanted);
 
  private:
   static constexpr size_t kChainsMin = 256;
@@ -109,7 +115,7 @@ class RecentRequests {
   // so nothing has to be unchained. A power of two of them, or none.
   std::vector<uint64_t> chains_;
   std::unordered_map<uint64_t, Client> clients_;  // lookup only
-  std::map<RequestId, std::vector<Origin>> retries_;
+  std::map<RequestId, std::vector<Retry>> retries_;
 };
 
 }  // namespace eddy::node

@@ -134,7 +134,7 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
 bool Executor::JoinsEarlierTry(OpContext& context, const EditQueue::Edit& edit) const {
   const Origin& origin = edit.coordination.origin;
   if (!origin.answers_retries || !queue_.HasEarlierTry(edit)) return false;
-  context.recent.AddRetry(origin);
+  context.recent.AddRetry({origin, edit.coordination.deadline});
   return true;
 }
 

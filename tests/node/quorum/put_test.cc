@@ -229,6 +229,27 @@ TEST(Retry, OfAWriteUnderWayGetsTheSameAnswerAndMakesNoSecondDot) {
   EXPECT_EQ(bench.Stored(RecordKeyOf("k")).siblings().size(), 1u);
 }
 
+TEST(Retry, OfAWriteUnderWayIsAnsweredByItsOwnDeadline) {
+  Bench bench;
+  bench.GrantLeases();
+  auto request = PutOf("k", "v");
+  request.id = {5, 1};
+  const uint64_t first = bench.Submit(request);
+  request.deadline = std::chrono::milliseconds(100);
+  const uint64_t again = bench.Submit(request);
+  bench.Advance(std::chrono::milliseconds(99));
+  EXPECT_EQ(bench.Reply(again), nullptr);
+  bench.Advance(std::chrono::milliseconds(1));
+  ASSERT_NE(bench.Reply(again), nullptr);
+  EXPECT_EQ(bench.Reply(again)->error.value().code, Code::kUnknownOutcome);
+
+  const auto writes = bench.Sent<wire::WriteRequest>(Bench::Peer(2));
+  bench.Receive(Bench::Peer(2), wire::WriteReply{.op = writes.at(0).op});
+  bench.Sync();
+  ASSERT_NE(bench.Reply(first), nullptr);
+  EXPECT_FALSE(bench.Reply(first)->error);
+}
+
 TEST(Retry, OfAWriteThatIsDoneIsAnsweredAsTheWriteWas) {
   Bench bench(1);
   auto request = PutOf("k", "v");

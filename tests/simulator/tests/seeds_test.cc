@@ -178,6 +178,13 @@ TEST(PinnedSeeds, EndABackfillWhosePageHasMoreRowsThanTheNodeTakes) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, AnswerInTimeATryThatAMoveHasSentBack) {
+  RunOptions options;
+  options.plan.seed = 799'431'338;
+  options.plan.tables = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
   RunOptions options;
   options.plan.seed = 799'152'542;
