@@ -35,6 +35,10 @@ struct LayoutChange {
 
   // Whether the member `id` goes without handing over its data.
   bool is_forced() const { return kind == Kind::kRemove || kind == Kind::kReplace; }
+  // Whether `member` comes in.
+  bool admits() const {
+    return kind == Kind::kJoin || kind == Kind::kReplace || kind == Kind::kTakeOver;
+  }
 
   friend bool operator==(const LayoutChange&, const LayoutChange&) = default;
 };

@@ -42,14 +42,10 @@ Staged StagedIn(const lattice::Sibling& sibling) {
   return *std::move(staged);
 }
 
-bool ComesIn(Kind kind) {
-  return kind == Kind::kJoin || kind == Kind::kReplace || kind == Kind::kTakeOver;
-}
-
 // Whether both say whether one node comes in, or how much another one holds, or where it stands.
 // Two that come in by one name are one node, which was wiped in between.
 bool SaysOtherwise(const LayoutChange& a, const LayoutChange& b) {
-  if (ComesIn(a.kind) && ComesIn(b.kind)) {
+  if (a.admits() && b.admits()) {
     if (a.member.id == b.member.id || a.member.name == b.member.name) return true;
   }
   if (a.kind == Kind::kJoin || b.kind == Kind::kJoin || a.id != b.id) return false;
@@ -107,11 +103,12 @@ bool LayoutStage::AddAsker(const ring::Member& asker, uint64_t version) {
   return true;
 }
 
-bool LayoutStage::Review(const ring::Layout& newest) {
+bool LayoutStage::Review(const ring::Layout& newest, const ring::FormerMembers& former) {
   return DropIf(&record_, [&](const Staged& staged) {
     // By an older layout than that it was staged with, nothing can be said of it.
     if (newest.version() < staged.version) return false;
     const LayoutChange& change = staged.change;
+    if (change.admits() && former.HasLeftAfter(change.member.id, staged.version)) return true;
     const bool is_in = change.kind == Kind::kJoin && newest.Find(change.member.id) != nullptr;
     return is_in || IsDone(newest, change) || !MembersAfter(newest, {&change, 1});
   });

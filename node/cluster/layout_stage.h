@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "model/record/record.h"
+#include "ring/former_members.h"
 #include "ring/layout.h"
 #include "ring/layout_change.h"
 
@@ -37,8 +38,9 @@ class LayoutStage {
   // A node has asked to be let in: staged once, whichever member it asks and how often, so that it
   // stays out when people have dropped that. True: it is new.
   bool AddAsker(const ring::Member& asker, uint64_t version);
-  // Drops what this layout has done or made impossible. True: there was any.
-  bool Review(const ring::Layout& newest);
+  // Drops what this layout has done or made impossible, and the admission of a node that has joined
+  // and left since. True: there was any.
+  bool Review(const ring::Layout& newest, const ring::FormerMembers& former);
   void Clear() { record_.Delete(record_.context()); }
   // What another member knows. True: that was news.
   bool Join(const LayoutStage& other);

@@ -29,6 +29,7 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     auto history = LayoutHistory::Decode(identity.layouts);
     CHECK(history.has_value());
     history_ = *std::move(history);
+    former_.Observe(*history_);
   }
   settings_.Restore(identity.settings, &history_);
   if (auto stored = LogAndOrders::Decode(identity.layout_log)) {
@@ -260,7 +261,7 @@ void Membership::ClearStage(Context& context) {
 
 void Membership::ReviewStage(Context& context) {
   if (std::exchange(stage_reviewed_, changes_) == changes_) return;
-  if (stage_.Review(history_->newest())) TellAll(context);
+  if (stage_.Review(history_->newest(), former_)) TellAll(context);
 }
 
 void Membership::StageAsker(Context& context, const ring::Member& asker) {
@@ -454,7 +455,8 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
     return context.counters.Add(Count::kRefusedMalformed);
   }
   if (!history_) return Remember(context.now.monotonic, request);
-  if (!IsMember()) return;
+  // The request of a member that has departed is from before its admission.
+  if (!IsMember() || history_->HasDeparted(member.id)) return;
   LayoutChange change{.kind = Kind::kJoin, .id = member.id, .member = member};
   const ring::Layout& newest = history_->newest();
   if (!request.replaces.empty() && newest.Find(member.id) == nullptr) {
@@ -624,8 +626,11 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   }
   // All of what was decided or nothing: see node/cluster/decided.h.
   if (news.settings_next > settings_known && !newer) return Tell(context, from);
+  const uint64_t version_before = history_->newest().version();
   const auto learnt = history_->Join(*theirs);
   if (!learnt) return context.counters.Add(Count::kLayoutsRefused);
+  former_.Observe(*history_);
+  DropReadmissions(version_before);
   history_->DropUnread();
   if (newer) settings_.Learn(*std::move(newer));
   if (*learnt) Changed();

@@ -37,6 +37,7 @@
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
 #include "node/cluster/waiting_changes.h"
+#include "ring/former_members.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
 #include "ring/member.h"
@@ -237,6 +238,12 @@ class Membership {
   void Adopt(OrderId id, const AcceptedOrder& order);
   void ReleaseOrders(const std::function<bool(OrderId)>& is_released);
   void ReleaseEndedOrders();
+  // Whether a change that was ordered at this version may admit a node that has left since.
+  bool MayReadmit(const ring::LayoutChange& change, uint64_t version) const {
+    return change.admits() && former_.MayHaveLeftAfter(change.member.id, version);
+  }
+  // Drops such orders and requests to join, after this node has learnt layouts beyond `version`.
+  void DropReadmissions(uint64_t version);
   void ReviewReversals(WallTime now);
   void DismissFailures();
   void ShareBook();
@@ -268,6 +275,7 @@ class Membership {
   Result<ring::Layout> PlanCancelOfLastChange() const;
   void Changed() {
     ++changes_;
+    former_.Observe(*history_);
     layouts_due_ = true;
   }
   // A cluster that was founded here is not spoken of before that is durable.
@@ -286,6 +294,7 @@ class Membership {
   ring::Member self_;
 
   std::optional<ring::LayoutHistory> history_;
+  ring::FormerMembers former_;
   uint64_t changes_ = 0;
   std::optional<MonotonicTime> started_at_;
   MonotonicTime ask_at_;

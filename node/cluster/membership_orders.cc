@@ -139,6 +139,15 @@ void Membership::Adopt(OrderId id, const AcceptedOrder& order) {
   waiting_.Revoke();
 }
 
+// A node that still wants to join asks again, and TendOrders reports an operator's order as failed.
+void Membership::DropReadmissions(uint64_t version) {
+  std::erase_if(askers_,
+                [&](const auto& each) { return former_.MayHaveLeftAfter(each.first, version); });
+  if (std::erase_if(orders_, [&](const auto& order) { return MayReadmit(order, version); }) > 0) {
+    waiting_.Revoke();
+  }
+}
+
 void Membership::ReviewReversals(WallTime now) {
   for (const OrderId& id : OpenOrders([](const auto& each) { return each.reversal.has_value(); })) {
     const AcceptedOrder order = book_.orders().at(id);
@@ -178,6 +187,14 @@ void Membership::TendOrders(Context& context, const std::function<bool(NodeId)>&
     return std::ranges::find_if(newest.members(), is_there, &ring::Member::id)->id == self_.id;
   };
   ReleaseOrders([&](OrderId id) { return !acts_on(book_.orders().at(id)); });
+  for (const OrderId& id : OpenOrders(acts_on)) {
+    const AcceptedOrder& order = book_.orders().at(id);
+    if (!order.change || !MayReadmit(*order.change, order.layout)) continue;
+    EndOrder(id, {.by = order.orderer.by, .at = context.now.wall},
+             fmt::format("{0} may have joined and left since; order it again if {0} still waits",
+                         order.change->member.name),
+             End::kFailed);
+  }
   if (now >= *majority_since_ + kMajorityBeforeAdoption) {
     for (const OrderId& id : OpenOrders(acts_on)) {
       const AcceptedOrder& order = book_.orders().at(id);

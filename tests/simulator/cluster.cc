@@ -296,7 +296,14 @@ void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
       checker_.Fail(fmt::format("{} waits, and was let in by no order", member.name));
     }
     const auto before = layouts_.find(layout.version() - 1);
-    if (before != layouts_.end()) CheckSuccession(before->second, layout);
+    if (before == layouts_.end()) continue;
+    CheckSuccession(before->second, layout);
+    for (const ring::Member& member : layout.members()) {
+      const auto had_it = [&](const auto& each) { return each.second.Find(member.id) != nullptr; };
+      if (!had_it(*before) && std::any_of(layouts_.begin(), before, had_it)) {
+        checker_.Fail(fmt::format("{} had left, and was admitted again", member.name));
+      }
+    }
   }
   if (world_.trace.told()) {
     world_.trace.Tell(world_.now, "n{} knows {}", at.value, Describe(layouts));

@@ -90,9 +90,9 @@ TEST(LayoutStage, WhatIsDoneOrCannotBeGoesForEver) {
   stage.Add(Of(Kind::kLeave, 2), 1);
   stage.Add(Of(Kind::kLeave, 9), 2);  // of a layout that we do not know yet
   const LayoutStage before = stage;
-  EXPECT_TRUE(stage.Review(layout));
+  EXPECT_TRUE(stage.Review(layout, {}));
   EXPECT_EQ(stage.changes(), (Changes{Of(Kind::kLeave, 2), Of(Kind::kLeave, 9)}));
-  EXPECT_FALSE(stage.Review(layout));
+  EXPECT_FALSE(stage.Review(layout, {}));
   EXPECT_FALSE(stage.Join(before)) << "old news";
 }
 

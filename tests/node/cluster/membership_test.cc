@@ -111,6 +111,62 @@ TEST_F(MemberTest, ALaterOrderEndsTheOneThatItContradicts) {
             nullptr);
 }
 
+// This node is cut off while n4 joins and is removed.
+class ReturningMemberTest : public MemberTest {
+ protected:
+  void AskToJoin(bool waits) {
+    bench_.PeerUp(join_.id);
+    bench_.Receive(join_.id,
+                   wire::JoinRequest{.member = join_.member, .replaces = {}, .waits = waits});
+  }
+  void HearOfBoth() {
+    HearOf(join_);
+    HearOf({.kind = LayoutChange::Kind::kRemove, .id = join_.id, .member = {}});
+    bench_.cluster().Tick(bench_.now());
+  }
+  void HearOnlyOfTheEnd() {
+    const ring::Layout& first = layouts().newest();
+    const auto with = ring::PlanLayout(
+        {.members = ring::MembersAfter(first, {&join_, 1}).value(), .previous = &first});
+    const auto without = ring::PlanLayout({.members = first.members(), .previous = &with->layout});
+    bench_.Receive(Bench::Peer(2),
+                   wire::LayoutNews{.history = NewsOf(LayoutHistory(without->layout))});
+    bench_.cluster().Tick(bench_.now());
+  }
+
+  const LayoutChange join_{
+      .kind = LayoutChange::Kind::kJoin, .id = Bench::Peer(4), .member = NumberedMember(4)};
+};
+
+TEST_F(ReturningMemberTest, ReportsTheOrderOfAnOperatorAsFailed) {
+  ASSERT_TRUE(bench_.cluster().Order({&join_, 1}, {.by = "ann", .at = bench_.now().wall}));
+  HearOnlyOfTheEnd();
+  EXPECT_TRUE(bench_.cluster().orders().empty());
+  ASSERT_EQ(bench_.cluster().book().orders().size(), 1U);
+  EXPECT_THAT(bench_.cluster().book().orders().begin()->second.failure,
+              HasSubstr("n4 may have joined and left since"));
+
+  ASSERT_TRUE(bench_.cluster().Order({&join_, 1}, {.by = "ann", .at = bench_.now().wall}));
+  bench_.cluster().Tick(bench_.now());
+  EXPECT_THAT(bench_.cluster().orders(), ::testing::ElementsAre(join_));
+}
+
+TEST_F(ReturningMemberTest, AdmitsTheNodeOnlyIfItAsksAgain) {
+  AskToJoin(/*waits=*/false);
+  HearOfBoth();
+  EXPECT_TRUE(bench_.cluster().orders().empty());
+  AskToJoin(/*waits=*/false);
+  EXPECT_THAT(bench_.cluster().orders(), ::testing::ElementsAre(join_));
+}
+
+TEST_F(ReturningMemberTest, NoLongerOffersTheNodeToOperators) {
+  AskToJoin(/*waits=*/true);
+  ASSERT_THAT(bench_.cluster().StagedWith({}), ::testing::ElementsAre(join_));
+  HearOfBoth();
+  EXPECT_TRUE(bench_.cluster().Askers().empty());
+  EXPECT_TRUE(bench_.cluster().StagedWith({}).empty());
+}
+
 // This node has handed over its data, while an operator's order about it waits.
 class EmptiedMemberTest : public MemberTest {
  protected:

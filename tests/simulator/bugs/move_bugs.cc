@@ -10,6 +10,10 @@ cluster::View MoveBugs::FirstView(cluster::View view) const {
   return view;
 }
 
+void MoveBugs::NoteOrder(const ring::LayoutChange& change) {
+  if (bug_ == PlantedBug::kJoinOrderRepeated && change.admits()) repeated_.push_back(change);
+}
+
 void MoveBugs::PlantInNotice(const ring::LayoutHistory& layouts, wire::MoveNotice* notice) {
   if (bug_ == PlantedBug::kEarlierReportCounts) {
     ever_copied_.insert(notice->copied.begin(), notice->copied.end());

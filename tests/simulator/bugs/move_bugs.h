@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "node/cluster/view.h"
 #include "node/node.h"
+#include "ring/layout_change.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "wire/peer_message.h"
 
@@ -33,12 +35,16 @@ class MoveBugs {
   // What the node hears at every tick, although nobody has said it.
   std::vector<std::pair<NodeId, wire::MoveNotice>> MadeUpNotices(const ring::LayoutHistory& layouts,
                                                                  NodeId self) const;
+  void NoteOrder(const ring::LayoutChange& change);
+  // What the node is ordered to do at every tick, although nobody has repeated it.
+  std::span<const ring::LayoutChange> RepeatedOrders() const { return repeated_; }
 
  private:
   void PlantInNotice(const ring::LayoutHistory& layouts, wire::MoveNotice* notice);
 
   const PlantedBug bug_;
   std::set<uint32_t> ever_copied_;
+  std::vector<ring::LayoutChange> repeated_;
 };
 
 }  // namespace eddy::sim

@@ -155,6 +155,7 @@ enum class PlantedBug : uint16_t {
   kAllAcknowledge,       // no partition takes a step while some member is absent
   kSwitchTogether,       // no partition switches before all can
   kHintKeepsEpoch,       // a hint is delivered with the epoch of its write
+  kJoinOrderRepeated,    // an order to admit a node outlasts that node's membership
   // Of admin commands (tests/simulator/operator/operator_world.h).
   kOrderUnjudged,         // a change begins whichever members are down
   kForceSkipsCopy,        // a member that answers is removed without a handover
@@ -455,6 +456,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "all-acknowledge",
                         "switch-together",
                         "hint-keeps-epoch",
+                        "join-order-repeated",
                         "order-unjudged",
                         "force-skips-copy",
                         "cancel-keeps-orders",
@@ -684,7 +686,8 @@ inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
                                                 PlantedBug::kEarlierReportCounts,
                                                 PlantedBug::kAllAcknowledge,
                                                 PlantedBug::kSwitchTogether,
-                                                PlantedBug::kHintKeepsEpoch};
+                                                PlantedBug::kHintKeepsEpoch,
+                                                PlantedBug::kJoinOrderRepeated};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

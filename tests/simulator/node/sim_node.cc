@@ -390,6 +390,7 @@ Status SimNode::Order(ring::LayoutChange change) {
       change.kind == ring::LayoutChange::Kind::kTakeOver) {
     change.kind = ring::LayoutChange::Kind::kReplace;
   }
+  move_bugs_.NoteOrder(change);
   return cluster_->Order({&change, 1});
 }
 
@@ -542,6 +543,9 @@ void SimNode::OnEvent(const Event& event) {
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
       TickAdmin();
+      for (const ring::LayoutChange& order : move_bugs_.RepeatedOrders()) {
+        static_cast<void>(cluster_->Order({&order, 1}));
+      }
       cluster_->Tick(MachineNow());
       node_->HoldParcels(disk_slow_);
       node_->NoteStore(

@@ -185,6 +185,13 @@ TEST(PinnedSeeds, AnswerInTimeATryThatAMoveHasSentBack) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, AdmitNoNodeThatHasJoinedAndLeftDuringACut) {
+  RunOptions options;
+  options.plan.seed = 799'433'630;
+  options.plan.tables = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
   RunOptions options;
   options.plan.seed = 799'152'542;
