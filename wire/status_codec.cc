@@ -9,15 +9,16 @@ namespace eddy::wire {
 namespace {
 
 Offset<flat::MemberStatus> ToMember(FlatBufferBuilder* builder, const MemberStatus& member,
-                                    bool is_far) {
+                                    bool is_far, bool mixes_zones) {
   const auto name = ToText(builder, member.name);
-  const auto zone = ToText(builder, member.zone);
+  const auto zone = ToText(builder, mixes_zones ? "" : member.zone);
+  const auto mixed_zone = ToText(builder, mixes_zones ? member.zone : "");
   const auto region = ToText(builder, member.region);
   const auto doors = ToDoors(builder, member.doors);
   const flat::Id id = ToId(member.id);
   return flat::CreateMemberStatus(*builder, &id, name, zone, is_far ? 0 : member.weight, doors,
                                   member.reachable, static_cast<uint8_t>(member.standing), region,
-                                  is_far ? member.weight : 0);
+                                  is_far ? member.weight : 0, mixed_zone);
 }
 
 Result<MemberStatus> FromMember(const flat::MemberStatus& flat) {
@@ -25,14 +26,15 @@ Result<MemberStatus> FromMember(const flat::MemberStatus& flat) {
   // Of a newer version's standings we know nothing: it is some kind of member.
   const uint8_t standing =
       flat.standing() <= static_cast<uint8_t>(Standing::kRemoved) ? flat.standing() : uint8_t{0};
-  return MemberStatus{.id = FromId<NodeId>(flat.id()),
-                      .name = FromText(flat.name()),
-                      .zone = FromText(flat.zone()),
-                      .weight = flat.weight() | flat.far_weight(),
-                      .doors = FromDoors(flat.doors()),
-                      .reachable = flat.reachable(),
-                      .standing = static_cast<Standing>(standing),
-                      .region = FromText(flat.region())};
+  return MemberStatus{
+      .id = FromId<NodeId>(flat.id()),
+      .name = FromText(flat.name()),
+      .zone = FromText(flat.mixed_zone() != nullptr ? flat.mixed_zone() : flat.zone()),
+      .weight = flat.weight() | flat.far_weight(),
+      .doors = FromDoors(flat.doors()),
+      .reachable = flat.reachable(),
+      .standing = static_cast<Standing>(standing),
+      .region = FromText(flat.region())};
 }
 
 Offset<flat::Counter> ToCounter(FlatBufferBuilder* builder, const Counter& counter) {
@@ -77,9 +79,10 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
   const auto software = ToText(builder, status.software);
   const auto name = ToText(builder, status.name);
   const auto reason = ToText(builder, status.reason, kErrorTextBytesMax);
+  const bool mixes_zones = MixesZones(status);
   const auto members =
       builder->CreateVector<Offset<flat::MemberStatus>>(status.members.size(), [&](size_t i) {
-        return ToMember(builder, status.members[i], IsFar(status, status.members[i]));
+        return ToMember(builder, status.members[i], IsFar(status, status.members[i]), mixes_zones);
       });
   const auto owners = builder->CreateVector<uint16_t>(status.owners.size(), [&](size_t i) {
     CHECK(status.owners[i] < status.members.size());

@@ -4,12 +4,9 @@
 
 namespace eddy::wire {
 
-bool IsFar(const NodeStatus& status, const MemberStatus& member) {
-  return !status.regions.empty() && !status.owners.empty() &&
-         member.region != status.members.at(status.owners.front()).region;
-}
+namespace {
 
-Result<ring::Layout> LayoutOf(const NodeStatus& status) {
+Result<ring::LayoutParts> PartsIn(const NodeStatus& status) {
   // An older node names the first owner of each, and that alone.
   const size_t partitions = status.partitions != 0 ? status.partitions : status.owners.size();
   if (!std::has_single_bit(partitions)) {
@@ -34,7 +31,26 @@ Result<ring::Layout> LayoutOf(const NodeStatus& status) {
   for (const uint32_t owner : status.owners) {
     parts.owners.push_back(ring::MemberIndex{static_cast<uint16_t>(owner)});
   }
-  auto layout = ring::Layout::MakeBlend(std::move(parts));
+  return parts;
+}
+
+}  // namespace
+
+bool IsFar(const NodeStatus& status, const MemberStatus& member) {
+  return !status.regions.empty() && !status.owners.empty() &&
+         member.region != status.members.at(status.owners.front()).region;
+}
+
+bool MixesZones(const NodeStatus& status) {
+  if (status.layout_newest <= status.layout_version) return false;
+  const auto parts = PartsIn(status);
+  return parts && !ring::Layout::Make(*parts) && ring::Layout::MakeBlend(*parts);
+}
+
+Result<ring::Layout> LayoutOf(const NodeStatus& status) {
+  auto parts = PartsIn(status);
+  if (!parts) return std::unexpected(parts.error());
+  auto layout = ring::Layout::MakeBlend(*std::move(parts));
   if (!layout) {
     return Fail(Code::kCorruption, "the status of a node shows no layout: " + layout.error().text);
   }

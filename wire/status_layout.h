@@ -10,6 +10,9 @@ namespace eddy::wire {
 // Whether the member is in another region than the replicas that the status lists.
 bool IsFar(const NodeStatus& status, const MemberStatus& member);
 
+// Whether partitions are moving, and the replicas of some do not begin with distinct zones.
+bool MixesZones(const NodeStatus& status);
+
 // The layout that the node's reads go by, in which the members of other regions have no weight.
 // kCorruption if the status shows none.
 [[nodiscard]] Result<ring::Layout> LayoutOf(const NodeStatus& status);

@@ -146,6 +146,23 @@ class PreviousReleaseTest(unittest.TestCase):
         self.ctl(new, "backup", "restore", backups)
         self.assertEqual(json.loads(self.ctl(new, "get", "--bucket", "pages", "key", "--json").stdout)["metadata"], {"owner": "ann"})
 
+    def test_its_eddyctl_reads_the_ring_while_only_some_partitions_use_a_new_zone(self):
+        cluster = self.enterContext(harness.Cluster(4, start=False))
+        cluster.seeds = ",".join(f"{node.name}@{node.address}:{harness.PEER}/{zone}" for node, zone in zip(cluster.nodes, "abab"))
+        for node in cluster.nodes:
+            node.seeds = cluster.seeds
+        cluster.start()
+        cluster.wait_for_format(20)
+        n1 = cluster.nodes[0]
+        cluster.nodes[3].kill()
+        n5 = cluster.add()
+        n5.flags = ("--host", n5.address, "--zone", "c")
+        n5.start()
+        wait_until(lambda: (json.loads(n1.ctl("transfers", "--json").stdout)["moves"] or {}).get("switched"), "a switch")
+        self.run_ctl(OLD_EDDYCTL, n1, "ring", "key")
+        status = subprocess.run([OLD_EDDYCTL, "status", "--node", n1.address], capture_output=True, timeout=120)
+        self.assertIn(b"n5", status.stdout, status)
+
     def test_a_restore_leaves_out_the_keys_that_it_could_not_read(self):
         [node] = self.enterContext(harness.Cluster(1)).nodes
         self.ctl(node, "bucket", "create", "default", "metadata=true")

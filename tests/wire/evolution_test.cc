@@ -203,6 +203,28 @@ TEST(Foreign, AnOwnerThatIsNoMemberIsRefused) {
   }
 }
 
+TEST(OlderClients, SeeNoZonesWhileAMoveLeavesReplicasInTooFew) {
+  NodeStatus status;
+  status.layout_version = 1;
+  status.layout_newest = 2;
+  status.partitions = 2;
+  for (const char* const zone : {"a", "b", "c", "a"}) {
+    const uint64_t number = status.members.size() + 1;
+    status.members.push_back(
+        {.id = {1, number}, .name = "n" + std::to_string(number), .zone = zone, .weight = 1});
+  }
+  for (const uint32_t last : {1U, 0U}) {
+    status.owners = {0, 1, 2, 3, 2, last};
+    std::string frames;
+    Encoder().AppendStatusReply({}, status, &frames);
+    const ExactCopy payload(OnlyFrame(frames).payload);
+    EXPECT_EQ(DecodeStatusReply(payload.view())->second, status);
+    const auto* const sent = flatbuffers::GetRoot<flat::StatusReply>(payload.view().data());
+    EXPECT_EQ(flatbuffers::GetString(sent->status()->members()->Get(1)->zone()),
+              last == 1 ? "b" : "");
+  }
+}
+
 TEST(Foreign, EmptyAndTinyPayloadsAreRefused) {
   for (size_t size = 0; size < 12; ++size) {
     for (uint32_t kind = 1; kind <= 7; ++kind) {
