@@ -10,6 +10,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/text.h"
+#include "ring/machine.h"
 #include "server/admin/bucket_rules.h"
 #include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
@@ -123,6 +124,24 @@ Status CheckNewRegion(const ring::Layout& before, const ring::Layout& after,
       ShownRegionName(region.name()), holders, needed));
 }
 
+// For a region that keeps members, but none with a weight. A bucket cannot be moved away from a
+// lost member, so one of the others has to take its place.
+std::string AdviseOnEmptiedRegion(const ring::Layout& before, const ring::Layout& after,
+                                  const std::string& region) {
+  const auto is_given_up = [&](const ring::Member& member) {
+    return member.region == region && member.weight > 0 && after.Find(member.id) == nullptr;
+  };
+  const auto lost = std::ranges::find_if(before.members(), is_given_up);
+  const auto remaining = std::ranges::find(after.members(), region, &ring::Member::region);
+  if (lost == before.members().end() || remaining == after.members().end()) {
+    return "move it first with 'eddyctl bucket set NAME regions=OTHER', or drop it";
+  }
+  return fmt::format(
+      "first keep {0} for it with 'eddyctl cluster set-weight {0} {1}', or start a replacement "
+      "with --replace {2}",
+      ring::MachineOf(remaining->name), lost->weight, ring::MachineOf(lost->name));
+}
+
 Status CheckFormerRegion(const ring::Layout& before, const ring::Layout& after,
                          const ring::Layout::Region& region, const node::BucketTable& buckets) {
   const ring::Layout::Region* const now = after.FindRegion(region.id());
@@ -138,10 +157,8 @@ Status CheckFormerRegion(const ring::Layout& before, const ring::Layout& after,
   for (const auto& [name, bucket] : AllBucketsOf(buckets)) {
     if (!is_emptied || ReplicasIn(before, region, *bucket) == 0) continue;
     if (now != nullptr && CountRegionsOf(after, *bucket) == 0) {
-      return RefuseChange(
-          fmt::format("{} is stored only in region {}: move it first with 'eddyctl bucket set NAME "
-                      "regions=OTHER', or drop it",
-                      SayBucket(name), shown));
+      return RefuseChange(fmt::format("{} is stored only in region {}: {}", SayBucket(name), shown,
+                                      AdviseOnEmptiedRegion(before, after, region.name())));
     }
     // A region that is lost has to go, whatever the buckets need.
     if (now != nullptr && CountRegionsOf(after, *bucket) < bucket->w_regions) {

@@ -204,12 +204,15 @@ class CarelessOperator {
 
   // --- Commands
 
-  bool Command(SimNode* asked, const std::string& call, const Json& arguments = Json::object()) {
-    const auto answer = cluster_.Call(asked, call, arguments);
+  Result<Json> Try(SimNode* asked, const std::string& call, const Json& arguments) {
+    auto answer = cluster_.Call(asked, call, arguments);
     if (answer && (answer->contains("waiting") || answer->contains("waits_for")))
       cluster_.Count("changes_that_waited");
     if (answer) checks_.NoteAcceptedOrders(*asked);
-    return answer.has_value();
+    return answer;
+  }
+  bool Command(SimNode* asked, const std::string& call, const Json& arguments = Json::object()) {
+    return Try(asked, call, arguments).has_value();
   }
 
   void SetProperty(const std::string& bucket, const char* property, const Json& value) {
@@ -311,6 +314,18 @@ class CarelessOperator {
     Command(asked, "settings.change", {{"changes", Json::array({json})}});
   }
 
+  // A refusal may propose a weight for a member that is leaving, which the operator then gives.
+  void RemoveLost(const std::set<std::string>& names) {
+    SimNode* const asked = AnyMember();
+    const Result<Json> answer = Try(asked, "cluster.order", Removals(names));
+    if (answer) return;
+    for (const ring::Member& member : cluster_.newest().members()) {
+      if (!answer.error().text.contains("set-weight " + member.name + " ")) continue;
+      const Json change = {{"kind", "weight"}, {"node", member.name}, {"weight", 100}};
+      Command(asked, "cluster.order", {{"changes", Json::array({change})}});
+    }
+  }
+
   // Returns the problems that doctor has found. Having no machine to spare, the operator removes
   // a lost node where doctor proposes to replace it.
   std::string FollowAdvice() {
@@ -330,7 +345,7 @@ class CarelessOperator {
     if (advice.contains("--lost")) {
       ForceLayout({});
     } else if (!lost.empty()) {
-      Command(AnyMember(), "cluster.order", Removals(lost));
+      RemoveLost(lost);
     } else if (advice.contains("regions=REGION")) {
       for (const char* bucket : kOperatedBuckets) {
         const auto rules = AnyMember()->admin().Rules();

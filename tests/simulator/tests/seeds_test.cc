@@ -192,6 +192,13 @@ TEST(PinnedSeeds, AdmitNoNodeThatHasJoinedAndLeftDuringACut) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, ProposeToKeepALeavingMemberWhenTheRestOfItsRegionIsLost) {
+  RunOptions options;
+  options.plan.seed = 799'510'754;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
   RunOptions options;
   options.plan.seed = 799'152'542;
