@@ -283,6 +283,21 @@ Json MovesOfDatabases(const ring::Layout& before, const ring::Layout& after,
   return databases;
 }
 
+// The n of each bucket that gets other replicas. When one of three members leaves, only those with
+// fewer than three do.
+std::set<uint8_t> MovingReplicaCounts(const ring::Layout& before, const ring::Layout& after,
+                                      const node::BucketTable& buckets) {
+  std::set<std::pair<node::ReplicaCount, std::optional<ring::PartitionId>>> compared;
+  std::set<uint8_t> counts;
+  for (const std::string& name : DistinctBuckets(buckets)) {
+    const node::BucketProperties& bucket = buckets.Find(name);
+    const auto only = insight::OnlyPartitionOf(before, name);
+    if (!compared.emplace(bucket.replicas(), only).second) continue;
+    if (!MovesOf(before, bucket, after, bucket, only).empty()) counts.insert(bucket.n);
+  }
+  return counts;
+}
+
 // The node's own orders and these, as they would be judged together.
 std::vector<LayoutChange> WithOrders(const cluster::Cluster& cluster,
                                      const std::vector<LayoutChange>& changes) {
@@ -373,6 +388,7 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
       {"warnings", warnings},
       {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
   answer["databases"] = MovesOfDatabases(before, after, subject.node.buckets());
+  answer["moving_n"] = MovingReplicaCounts(before, after, subject.node.buckets());
   AddJudgement(subject, changes, &answer);
   if (const auto names = BucketsToRename(before, after, subject.node.buckets()); !names.empty()) {
     answer["buckets_to_rename"] = names.size();

@@ -365,6 +365,14 @@ class MembershipTest(unittest.TestCase):
             n4.wait_ready()
             self.assertIn("n4", self.members(n1))
 
+    def test_a_plan_tells_when_only_buckets_with_fewer_replicas_move(self):
+        with Cluster(3) as cluster:
+            n1 = cluster.nodes[0]
+            plan = ("cluster", "leave", "n3", "--plan")
+            self.assertIn(b"No data moves.", n1.ctl(*plan).stdout)
+            self.assertEqual(n1.ctl("bucket", "create", "single", "n=1", "--yes").returncode, OK)
+            self.assertIn(b"Only buckets with n = 1 move data.", n1.ctl(*plan).stdout)
+
     def test_a_lost_majority_is_given_up_by_force(self):
         with Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes

@@ -169,7 +169,10 @@ void PrintPlan(const Output& output, const Json& plan) {
                     bytes.is_number() ? FormatBytes(bytes.get<uint64_t>()) : "-"});
   }
   if (rows.size() == 1) {
-    output.Line("No data moves.");
+    const auto counts = plan.value("moving_n", std::vector<unsigned>());
+    output.Line(counts.empty() ? "No data moves."
+                               : fmt::format("Only buckets with n = {} move data.",
+                                             fmt::join(counts, " or ")));
   } else {
     for (const std::string& line : FormatTable(rows)) output.Line(line);
     const Json& seconds = plan.at("seconds_least");
