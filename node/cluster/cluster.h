@@ -83,7 +83,7 @@ class Cluster {
   Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
   Status Cancel(const Orderer& orderer = {});
   bool IsCancelling() const { return membership_.IsCancelling(); }
-  Membership::Ending CancelledChangeEnding() const { return membership_.CancelledChangeEnding(); }
+  CancellationEnd CancelledChangeEnding() const { return membership_.CancelledChangeEnding(); }
   void EndCancelledChange(Now now);
   // Changes that wait (node/cluster/waiting_changes.h). All of these require a member.
   const WaitingChanges& waiting() const { return membership_.waiting(); }

@@ -21,6 +21,8 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     : options_(options),
       random_(random),
       self_(std::move(self)),
+      progress_(self_.id),
+      readers_(self_.id, options.newest_format),
       stage_(random_.NextId<ActorId>()),
       voting_(self_.id, identity.votes),
       layouts_durable_(identity.layouts) {
@@ -38,7 +40,7 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     shares_book_ = !book_.empty();
     log_told_ = identity.layout_log;
   }
-  if (history_) reached_ = history_->ProgressOf(self_.id);
+  if (history_) progress_.Begin(*history_);
   if (history_) stored_epoch_ = history_->epoch();
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
@@ -306,14 +308,6 @@ std::vector<ring::Member> Membership::Askers() const {
   return askers;
 }
 
-void Membership::Reached(ring::LayoutProgress progress) {
-  const ring::LayoutProgress before = reached_;
-  reached_.acked = std::max(reached_.acked, progress.acked);
-  reached_.synced = std::max(reached_.synced, progress.synced);
-  reached_.reading = std::max(reached_.reading, progress.reading);
-  if (reached_ != before) layouts_due_ = true;
-}
-
 // --- Before this node is a member
 
 void Membership::LookForCluster(Context& context) {
@@ -413,7 +407,7 @@ void Membership::Found(Context& context) {
     settings_.Learn(*std::move(first));
   }
   history_.emplace(std::move(plan->layout));
-  reached_ = history_->ProgressOf(self_.id);
+  progress_.Begin(*history_);
   askers_.clear();
   Changed();
   context.counters.Add(Count::kClustersFounded);
@@ -563,20 +557,9 @@ void Membership::TellAll(Context& context, Detail detail) const {
   if (IsTold()) context.SendToAll(News(context, detail));
 }
 
-void Membership::ApplyProgressNotes() {
-  if (!history_) return;
-  std::erase_if(unmatched_notes_, [this](const auto& sent) {
-    if (sent.second.newest != history_->newest().digest()) return false;
-    if (history_->Advance(sent.first, sent.second.progress)) Changed();
-    return true;
-  });
-}
-
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
   waiting_.Hear(from, news.waiting);
-  if (readers_of_many_ && news.disk_format >= storage::kFormatOfManyLayouts) {
-    readers_of_many_->insert(from);
-  }
+  readers_.Hear(from, news.disk_format);
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
@@ -586,8 +569,9 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   if (const auto note = ring::ProgressNote::Decode(news.history)) {
     // Progress may depend on settings, such as the record of a loss, so those come first.
     if (news.settings_next > settings_.now().version() + 1) return Tell(context, from);
-    if (unmatched_notes_.size() < ring::kMembersMax) unmatched_notes_[from] = *note;
-    return ApplyProgressNotes();
+    progress_.Hear(from, *note);
+    if (history_ && progress_.ApplyNotes(&*history_)) Changed();
+    return;
   }
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
@@ -619,7 +603,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
     if (news.settings_next > settings_known && !newer) return;
     if (newer) settings_.Learn(*std::move(newer));
     history_ = *std::move(theirs);
-    reached_ = history_->ProgressOf(self_.id);
+    progress_.Begin(*history_);
     askers_.clear();
     JoinLog(context, news.log);
     return Changed();
@@ -645,7 +629,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
 }
 
 void Membership::PeerUp(Context& context, NodeId peer) {
-  if (readers_of_many_) readers_of_many_->erase(peer);
+  readers_.Forget(peer);
   // With the settings, so that a node which was away has them before it serves anybody.
   if (history_) return Tell(context, peer, Detail::kWhole);
   ask_at_ = context.now.monotonic;
@@ -659,12 +643,8 @@ void Membership::Tick(Context& context) {
   // Otherwise its old request could bring a node back after its removal, with outdated data.
   std::erase_if(
       askers_, [this](const auto& each) { return history_->newest().Find(each.first) != nullptr; });
-  ApplyProgressNotes();
-  if (!unmatched_notes_.empty()) {
-    // One of the two lacks a layout.
-    Tell(context, unmatched_notes_.begin()->first);
-    unmatched_notes_.erase(unmatched_notes_.begin());
-  }
+  if (progress_.ApplyNotes(&*history_)) Changed();
+  if (const auto sender = progress_.TakeUnmatchedSender()) Tell(context, *sender);
   if (now >= tell_at_) {
     tell_at_ = now + kTellEvery;
     if (const auto next = context.NextAfter(told_last_, [](NodeId) { return true; })) {
@@ -672,12 +652,9 @@ void Membership::Tick(Context& context) {
       Tell(context, *next);
     }
   }
-  if (context.common_format >= storage::kFormatOfManyLayouts) readers_of_many_.reset();
+  readers_.Tick(context);
   may_add_table_ =
       options_.moves_by_partition && context.common_format >= storage::kFormatOfPartitionTables;
-  if (readers_of_many_) {
-    std::erase_if(*readers_of_many_, [&](NodeId id) { return !context.connected.contains(id); });
-  }
   ReviewOrders(context.now.wall);
   ReviewStage(context);
   settings_.Review(now);

@@ -37,6 +37,8 @@
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
 #include "node/cluster/waiting_changes.h"
+#include "node/cluster/whole_ring/history_readers.h"
+#include "node/cluster/whole_ring/progress_keeper.h"
 #include "ring/former_members.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
@@ -95,8 +97,9 @@ class Membership {
   void TendOrders(Context& context, const std::function<bool(NodeId)>& is_present);
   // Tells the peers if the book has changed.
   void PublishBook(Context& context);
-  // The members that would stay after these changes and may not be able to read the next history.
-  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const;
+  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const {
+    return readers_.WhoMayRefuse(*history_, changes);
+  }
   // Makes the next layout without a vote: for a cluster whose majority is lost for ever. Requires
   // removals alone, of as many members as make the rest a majority of those that are left. If the
   // others are not lost, there may be two layouts of one version, and each side refuses the other.
@@ -109,14 +112,7 @@ class Membership {
   bool IsCancelling() const {
     return reversal_ && reversal_->version() > history_->newest().version();
   }
-  // Whether the live layouts are those of a cancelled change that can end without the other
-  // members (docs/internals/decisions/partition-moves.md).
-  enum class Ending : uint8_t {
-    kImpossible,
-    kUnconfirmed,  // a member that is cut off may have begun to read by the cancelled layout
-    kSafe,
-  };
-  Ending CancelledChangeEnding() const;
+  CancellationEnd CancelledChangeEnding() const;
   // Keeps only the newest layout. Requires that this is not kImpossible.
   void EndCancelledChange(Context& context);
   // Forgets an order that waits.
@@ -187,7 +183,7 @@ class Membership {
     offered_ = {.decision = decision, .steps = std::move(steps)};
   }
   // This node has come so far, at least; told to the others when it is durable.
-  void Reached(ring::LayoutProgress progress);
+  void Reached(ring::LayoutProgress progress) { layouts_due_ |= progress_.Reach(progress); }
 
   void Receive(Context& context, NodeId from, const wire::JoinRequest& request);
   void Receive(Context& context, NodeId from, const wire::JoinReply& reply);
@@ -286,8 +282,6 @@ class Membership {
   wire::LayoutNews News(const Context& context, Detail detail) const;
   void Tell(Context& context, NodeId peer, Detail detail = Detail::kBrief) const;
   void TellAll(Context& context, Detail detail = Detail::kBrief) const;
-  // Applies those of unmatched_notes_ that are about the newest layout.
-  void ApplyProgressNotes();
 
   const Options options_;
   Random random_;
@@ -300,8 +294,8 @@ class Membership {
   MonotonicTime ask_at_;
   MonotonicTime tell_at_;
   NodeId told_last_;
-  // By sender. A note often overtakes its layout, so it waits here before the sender is asked.
-  std::map<NodeId, ring::ProgressNote> unmatched_notes_;
+  ProgressKeeper progress_;
+  HistoryReaders readers_;
 
   // Those who asked: to be founders with this node, or to be let in where that takes an order, or
   // cannot be as things are. One of a name.
@@ -349,8 +343,6 @@ class Membership {
   std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
   // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
   std::set<NodeId> machine_counters_;
-  // The connected peers that read more than four live layouts. nullopt: all members do.
-  std::optional<std::set<NodeId>> readers_of_many_ = std::set<NodeId>();
 
   bool may_add_table_ = false;  // the common format allows it
   struct OfferedSteps {
@@ -360,11 +352,9 @@ class Membership {
   OfferedSteps offered_;
 
   // What is to be durable, what is on its way there, and what waits for it.
-  ring::LayoutProgress reached_;
   bool layouts_due_ = false;  // something has changed since the row was last looked at
   std::string layouts_durable_;
   std::string layouts_writing_;  // empty: none is on its way
-  ring::LayoutProgress reached_writing_;
   ring::Epoch stored_epoch_ = 0;
   ring::Epoch writing_epoch_ = 0;
 };

@@ -140,26 +140,9 @@ void Membership::WithdrawUntil(WallTime until) {
   waiting_.Withdraw();
 }
 
-Membership::Ending Membership::CancelledChangeEnding() const {
-  if (!IsMember() || history_->live().size() == 1 || history_->table() != nullptr) {
-    return Ending::kImpossible;
-  }
-  const ring::Layout& first = history_->oldest();
-  const ring::Layout& last = history_->newest();
-  const Settings& settings = settings_.now();
-  const bool has_former_n = settings.replicas_since() <= first.version()
-                                ? history_->live().size() == 3
-                                : settings.replicas_from() > first.version() && !OwesLayout();
-  // No member can drop the first layout before this one has switched its reads. From now on it
-  // reports that only together with the last layout, even after a crash. So every write has had,
-  // and will have, a quorum of the replicas that the two have in common.
-  const bool keeps_first = std::max(reached_.reading, history_->ReadBySome()) <= first.version() &&
-                           !layouts_due_ && layouts_writing_.empty();
-  if (!has_former_n || !keeps_first) return Ending::kImpossible;
-  if (history_->RemovesMembers() || !ring::HaveSameReplicas(first, last))
-    return Ending::kImpossible;
-  const bool is_unread = reached_.synced <= first.version() || history_->live().size() == 2;
-  return is_unread ? Ending::kSafe : Ending::kUnconfirmed;
+CancellationEnd Membership::CancelledChangeEnding() const {
+  if (!IsMember() || layouts_due_ || !layouts_writing_.empty()) return CancellationEnd::kImpossible;
+  return progress_.EndOfCancellation(*history_, settings_.now());
 }
 
 void Membership::EndCancelledChange(Context& context) {

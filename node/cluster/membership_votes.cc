@@ -87,21 +87,6 @@ bool Membership::OwesLayout() const {
 
 bool Membership::DataMoves() const { return history_->live().size() > 1 || OwesLayout(); }
 
-std::set<NodeId> Membership::WhoMayRefuse(std::span<const LayoutChange> changes) const {
-  std::set<NodeId> doubted;
-  if (!readers_of_many_ || history_->live().size() < LayoutHistory::kLiveMaxOfFormat19) return {};
-  for (const ring::Member& member : history_->newest().members()) {
-    const auto removes_it = [&](const LayoutChange& each) {
-      return each.is_forced() && each.id == member.id;
-    };
-    const bool reads = member.id == self_.id
-                           ? options_.newest_format >= storage::kFormatOfManyLayouts
-                           : readers_of_many_->contains(member.id);
-    if (!reads && std::ranges::none_of(changes, removes_it)) doubted.insert(member.id);
-  }
-  return doubted;
-}
-
 bool Membership::MayChangeMembers() const {
   return history_->table() != nullptr && !history_->IsHalfFull() ? !OwesLayout() : !DataMoves();
 }
@@ -240,12 +225,11 @@ std::optional<std::string> Membership::NextRow(Row row) {
   if (!settings_.durable()) return std::nullopt;
   if (!history_ || !layouts_due_ || !layouts_writing_.empty()) return std::nullopt;
   layouts_due_ = false;
-  LayoutHistory next = *history_;
-  next.Advance(self_.id, reached_);
+  const LayoutHistory next = progress_.WithReached(*history_);
   std::string encoded = next.Encode();
   if (encoded == layouts_durable_) return std::nullopt;
   layouts_writing_ = encoded;
-  reached_writing_ = reached_;
+  progress_.NoteWriting();
   writing_epoch_ = next.epoch();
   return encoded;
 }
@@ -270,7 +254,7 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     const bool first = layouts_durable_.empty();
     layouts_durable_ = std::move(written);
     stored_epoch_ = writing_epoch_;
-    const bool further = history_->Advance(self_.id, reached_writing_);
+    const bool further = progress_.NoteWritten(&*history_);
     if (further) Changed();
     if (further || first) TellAll(context, first ? Detail::kBrief : Detail::kProgress);
     return;

@@ -96,8 +96,8 @@ void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* c
 void ChangeGate::EndCancelledChange(Now now, const node::Node& node, cluster::Cluster* cluster) {
   if (now.monotonic < check_ending_at_) return;
   const auto ending = cluster->CancelledChangeEnding();
-  if (ending == cluster::Membership::Ending::kImpossible) return;
-  if (ending == cluster::Membership::Ending::kUnconfirmed) {
+  if (ending == cluster::CancellationEnd::kImpossible) return;
+  if (ending == cluster::CancellationEnd::kUnconfirmed) {
     check_ending_at_ = now.monotonic + std::chrono::milliseconds(500);
     // The members that answer must have said that they do not read by the cancelled layout.
     const ChangeJudge judge(*cluster, node);

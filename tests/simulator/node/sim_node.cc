@@ -643,7 +643,7 @@ void SimNode::TakeReport() {
 void SimNode::TickAdmin() {
   if (admin_) {
     if (views_.empty()) admin_->Tick(ProcessNow());
-  } else if (cluster_->CancelledChangeEnding() == cluster::Membership::Ending::kSafe) {
+  } else if (cluster_->CancelledChangeEnding() == cluster::CancellationEnd::kSafe) {
     cluster_->EndCancelledChange(ProcessNow());
   }
 }
