@@ -30,7 +30,7 @@ void BatchWrite::AppendVerbs(const storage::StoreVerb& pattern,
 }
 
 bool BatchWrite::TakeResult(storage::StoreResult* result) {
-  if (result->stage == storage::Stage::kDurable) return ++durable_ == rows_.size();
+  if (result->stage == storage::Stage::kDurable) return ++durable_ % rows_.size() == 0;
   Row& row = rows_[applied_];
   row.record = *std::move(result->record);
   if (result->patch.size() < row.record.size()) row.patch = std::move(result->patch);

@@ -37,7 +37,7 @@ class BatchWrite {
   // Appends one verb for each record, otherwise like `pattern`: the edits the first time, and joins
   // of their results after that.
   void AppendVerbs(const storage::StoreVerb& pattern, std::vector<storage::StoreVerb>* verbs);
-  // Takes a successful result of the edits. True: it is the last one of its stage.
+  // Takes a successful result of those verbs. True: it is the last one of its stage.
   bool TakeResult(storage::StoreResult* result);
 
   bool IsOneMessage() const { return bytes_ <= kMessageBytesMax; }

@@ -242,6 +242,11 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   // The first round may become durable after the second one has been applied.
   const bool is_applied = result.stage == storage::Stage::kApplied && result.record;
   if (!is_applied && std::exchange(own_first_round_open_, false)) return false;
+  if (second_zone_.awaits_own_hint()) {
+    if (result.record && batch_ && !batch_->TakeResult(&result)) return false;
+    second_zone_.Settle(kSelf, result.record.has_value());
+    return Progress(context);
+  }
   if (!result.record) {
     if (!replicated_) {
       Error error = std::move(result.record.error());
@@ -574,7 +579,14 @@ bool PutOp::ReachSecondZone(OpContext& context) {
   const SecondZone::Decision decision =
       second_zone_.Decide(context, coordination_, {.asked = owners_.asked, .acked = owners_.acked},
                           fallback_nodes(), &fallbacks_);
-  if (decision.kind == Step::kAsk) {
+  if (decision.kind == Step::kAsk && decision.node == kSelf) {
+    storage::StoreVerb verb{.id = coordination_.op,
+                            .key = coordination_.key,
+                            .durability = coordination_.durability,
+                            .action = storage::JoinVerb{record_}};
+    context.HintHere(placement().replicas[decision.place], &verb);
+    Store(context, std::move(verb));
+  } else if (decision.kind == Step::kAsk) {
     context.counters.Add(Count::kHintsSent);
     Ask(context, std::span(&decision.node, 1), record_, coordination_.op,
         context.peers.IdOf(placement().replicas[decision.place]));
@@ -614,6 +626,7 @@ bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
   }
   record_ = std::move(round.record);
   own_first_round_open_ =
+      second_zone_.awaits_own_hint() ||
       ((own_stands_in_ ? fallbacks_.asked() : owners_.asked) & PlaceBit(own_place_)) != 0;
   owners_ = {};
   fallbacks_ = {};

@@ -53,9 +53,7 @@ SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& 
     if ((fallbacks->acked() & PlaceBit(place)) == 0) continue;
     const PeerIndex node = fallbacks->NodeAt(place);
     if (!is_elsewhere(node)) continue;
-    if (!has_other || node == kSelf || is_elsewhere(placement.replicas[place])) {
-      return {.kind = kAcknowledge};
-    }
+    if (!has_other || is_elsewhere(placement.replicas[place])) return {.kind = kAcknowledge};
     if (!has_asked_twice_) passing = node;
   }
 
@@ -67,7 +65,7 @@ SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& 
   };
   if (is_needed || now < awaited_since_ + patience) {
     is_awaited_ = true;
-    if (asked_ != kSelf && may_answer(asked_)) return {.kind = kWait};
+    if (asked_ && may_answer(*asked_)) return {.kind = kWait};
     const bool has_asked =
         AnyNodeAt(placement, replicas.asked, *fallbacks, fallbacks->asked(), may_answer);
     const bool is_slow = now >= awaited_since_ + std::min(context.options.hedge_max, patience / 2);
@@ -92,7 +90,7 @@ SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& 
 
 bool SecondZone::Settle(PeerIndex peer, bool is_durable) {
   if (peer != asked_) return false;
-  asked_ = kSelf;
+  asked_.reset();
   has_hint_ = is_durable;
   return true;
 }

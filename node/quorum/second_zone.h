@@ -29,7 +29,8 @@ class SecondZone {
   struct Decision {
     enum class Kind : uint8_t { kAcknowledge, kWait, kAsk, kFail };
     Kind kind = Kind::kWait;
-    // With kAsk: this node is to get the record, with a hint for the replica at this place.
+    // With kAsk: this node is to get the record, with a hint for the replica at this place. It
+    // may be the coordinator, whose first hint is then durable already.
     PeerIndex node = kSelf;
     size_t place = 0;
   };
@@ -42,14 +43,15 @@ class SecondZone {
                   Fallbacks::Nodes nodes, Fallbacks* fallbacks);
   // Whether Decide has made the write wait, so that time alone may change its decision.
   bool is_awaited() const { return is_awaited_; }
+  bool awaits_own_hint() const { return asked_ == kSelf; }
   // False: this peer is not the node that Decide has named.
   bool Settle(PeerIndex peer, bool is_durable);
 
  private:
   bool is_awaited_ = false;
-  bool has_hint_ = false;         // a node in another zone has stored it
-  bool has_asked_twice_ = false;  // a fallback node whose first hint does not count
-  PeerIndex asked_ = kSelf;       // kSelf: no answer is awaited
+  bool has_hint_ = false;           // a node in another zone has stored it
+  bool has_asked_twice_ = false;    // a fallback node whose first hint does not count
+  std::optional<PeerIndex> asked_;  // its answer is awaited
   MonotonicTime awaited_since_;
 };
 

@@ -7,6 +7,7 @@
 
 #include <gmock/gmock.h>
 
+#include "storage/hints/hint_key.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -147,10 +148,43 @@ TEST_F(TwoZonesTest, EvenWOneWaitsForTheSecondZone) {
 }
 
 // Two zones of two members, so one replica shares the coordinator's zone.
-TEST(SecondZoneOfFour, AHintForTheFirstZoneIsNoCopyInTheSecond) {
+// n1 and n2 share one zone, n3 and n4 the other.
+ring::Layout TwoZonesOfTwo() {
   ring::PlanRequest request{.members = LayoutOf(4).members()};
   for (ring::Member& member : request.members) member.zone = member.id.low <= 2 ? "a" : "b";
-  Bench bench(ring::PlanLayout(request)->layout, {}, {});
+  return ring::PlanLayout(request)->layout;
+}
+
+TEST(SecondZoneOfFour, ACoordinatingFallbackNodeKeepsAHintForItsOwnZone) {
+  Bench bench(TwoZonesOfTwo(), {}, {});
+  bench.GrantLeases();
+  const ring::Layout& layout = bench.layout();
+  const auto fits = [&](const std::string& key) {
+    const auto walk = layout.Walk(layout.PartitionOf(ring::TokenOf("b", key)));
+    return layout.member(walk.front()).zone == "b" &&
+           layout.member(walk.back()).id == Bench::Self();
+  };
+  std::string key = "k";
+  while (!fits(key)) key += "k";
+
+  wire::ClientRequest put = PutOf(key, "v");
+  put.deadline = milliseconds(5'000);
+  bench.Receive(Bench::Peer(2), wire::ForwardRequest{.op = 7, .request = put});
+  bench.Sync();
+  for (const NodeId replica : {Bench::Peer(3), Bench::Peer(4)}) {
+    bench.Receive(replica,
+                  wire::WriteReply{.op = bench.Sent<wire::WriteRequest>(replica).at(0).op});
+  }
+  for (int i = 0; i < 6; ++i) bench.Advance(milliseconds(50));
+  EXPECT_FALSE(bench.HasSent<wire::ForwardReply>(Bench::Peer(2)));
+  bench.Sync();
+  EXPECT_FALSE(bench.Sent<wire::ForwardReply>(Bench::Peer(2)).at(0).reply.error);
+  const std::string hint = storage::EncodeHintKey(Bench::Peer(2), RecordKeyOf(key));
+  EXPECT_NE(bench.engine().Peek(storage::Space::kHints, hint), nullptr);
+}
+
+TEST(SecondZoneOfFour, AHintForTheFirstZoneIsNoCopyInTheSecond) {
+  Bench bench(TwoZonesOfTwo(), {}, {});
   bench.GrantLeases();
   const ring::Layout& layout = bench.layout();
   const auto walk_of = [&](const std::string& key) {
