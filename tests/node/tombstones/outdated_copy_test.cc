@@ -63,6 +63,21 @@ TEST_F(OutdatedRegionTest, KeepsItsCopyIfNoOtherIsMoreRecent) {
   EXPECT_TRUE(AnswersReads());
 }
 
+TEST_F(OutdatedRegionTest, ConfirmsNoRoundBeforeItHasHeardOfTheLastOne) {
+  HearOfRemoval(0);
+  bench_.PeerDown(Bench::Peer(2));
+  bench_.PeerUp(Bench::Peer(2));
+  bench_.Receive(Bench::Peer(2),
+                 wire::QuietRequest{.op = 1, .version = 1, .fence = true, .removal_round = 9});
+  for (int i = 0; i < 3; ++i) {
+    bench_.Advance(std::chrono::milliseconds(50));
+    bench_.Sync();
+  }
+  EXPECT_FALSE(bench_.HasSent<wire::FencePassed>(Bench::Peer(2)));
+  HearOfRemoval(0);
+  EXPECT_TRUE(bench_.HasSent<wire::FencePassed>(Bench::Peer(2)));
+}
+
 // The sender discards its records only when its requests have ended.
 TEST_F(OutdatedRegionTest, RefusesAWriteOfAnOutdatedNodeAtOnce) {
   bench_.Receive(

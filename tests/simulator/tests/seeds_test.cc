@@ -225,6 +225,14 @@ TEST(PinnedSeeds, KeepAMemberRemovedWhileAnotherLeaderConfirmsItsBlindAddition) 
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, CountNoZoneThatTheCoordinatorsOwnHintWillLeave) {
+  EXPECT_EQ(RunSeed(799'611'017).violation, "");
+}
+
+TEST(PinnedSeeds, RecogniseAnOldDiskWhoseFirstMessageIsAFence) {
+  EXPECT_EQ(RunSeed(799'611'031).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }
