@@ -271,8 +271,10 @@ class CarelessOperator {
 
   void Cancel() {
     SimNode* const asked = AnyMember();
-    // Otherwise an earlier change goes on, which may need a member that is down.
-    const bool is_only_change = asked->layouts()->live().size() == 2;
+    // Otherwise an earlier change goes on, which may need a member that is down. A change of n may
+    // also share its layout with a removal, which stays.
+    const bool is_only_change =
+        asked->layouts()->live().size() == 2 && !asked->layouts()->RemovesMembers();
     const auto answer = cluster_.Call(asked, "cluster.cancel");
     if (answer) cluster_.Count("cancellations");
     const uint64_t oldest = asked->layouts()->oldest().version();
