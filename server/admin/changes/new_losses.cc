@@ -44,19 +44,23 @@ std::string RegionsLostSince(uint64_t recorded, const ring::LayoutHistory& layou
            std::ranges::count(layouts.table()->states(), layout.version(),
                               &ring::PartitionState::serving) > 0;
   };
+  std::string new_loss;
   for (size_t i = 0; i < live.size(); ++i) {
     // Otherwise the partitions are judged one by one.
     if (!is_read(live[i])) continue;
     const node::BucketProperties bucket =
         PropertiesIn(live[i], table, PropertiesNamed(table, name));
+    std::string regions;
     for (const ring::Layout& later : live.subspan(i + 1)) {
-      std::string regions = RegionsLostBetween(layouts, live[i], later, bucket);
+      regions = RegionsLostBetween(layouts, live[i], later, bucket);
       if (regions.empty()) continue;
-      if (later.version() > recorded) return regions;
+      if (later.version() > recorded && new_loss.empty()) new_loss = regions;
       break;
     }
+    // Likewise if the partitions that read by this layout still have a member in the region.
+    if (regions.empty() && layouts.table() != nullptr) return {};
   }
-  return {};
+  return new_loss;
 }
 
 // Of a member of the layout `since`; 0 if it still is one, or has handed over its data.

@@ -106,6 +106,22 @@ TEST_F(RegionLossTest, ADrainedRegionLosesNothing) {
   EXPECT_THAT(Lost().Names(), ElementsAre());
 }
 
+TEST_F(RegionLossTest, PartitionsThatALeavingMemberStillServesOutliveTheRestOfItsRegion) {
+  const auto aim_at = [this](const std::vector<ring::Member>& members) {
+    const auto plan = ring::PlanLayout({.members = members, .previous = &history_.newest()});
+    ASSERT_TRUE(plan && history_.Add(ring::Target{.layout = plan->layout}));
+  };
+  ring::Member leaver = MemberIn("eu", 1);
+  leaver.leaving = true;
+  leaver.weight = 0;
+  aim_at({leaver, MemberIn("eu", 2), MemberIn("us", 3)});
+  history_.Apply({.switched = {0}});
+  aim_at({MemberIn("eu", 1), MemberIn("us", 3)});
+  const ring::BucketLoss loss = Lost().Of("patients");
+  EXPECT_FALSE(loss.empty());
+  EXPECT_FALSE(loss.is_whole());
+}
+
 TEST_F(RegionLossTest, AReopenedBucketIsNotMarkedAgain) {
   ChangeTo({MemberIn("us", 3)});
   insight::LostBuckets recorded = Lost();
