@@ -68,8 +68,10 @@ AdminAnswer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
     partitions.push_back(std::move(row));
   }
   const node::NodeReport report = subject.node.Describe();
+  // The count of trees includes partitions that the node has given up.
+  const size_t trees_known = std::min(report.trees_known, partitions.size());
   return Json{{"compares", report.compares},
-              {"trees_known", report.trees_known},
+              {"trees_known", trees_known},
               {"background_percent", subject.node.background_percent()},
               {"partitions", std::move(partitions)}};
 }

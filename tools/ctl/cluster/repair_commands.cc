@@ -77,10 +77,8 @@ ExitCode ShowRepair(const GlobalOptions& global, bool each) {
     if (!node.state) {
       output.Line(fmt::format("{}  {}", node.node, node.state.error().text));
     } else if (node.state->compares) {
-      // The count of trees includes partitions that the node has given up.
-      const uint64_t partitions = node.state->partitions.size();
       output.Line(fmt::format("{}  Merkle trees of {} of {} partitions are built", node.node,
-                              std::min<uint64_t>(node.state->trees_known, partitions), partitions));
+                              node.state->trees_known, node.state->partitions.size()));
     } else {
       output.Line(fmt::format("{}  anti-entropy is off (anti_entropy_seconds = 0)", node.node));
     }
