@@ -191,9 +191,7 @@ void Membership::TendOrders(Context& context, const std::function<bool(NodeId)>&
     const AcceptedOrder& order = book_.orders().at(id);
     if (!order.change || !MayReadmit(*order.change, order.layout)) continue;
     EndOrder(id, {.by = order.orderer.by, .at = context.now.wall},
-             fmt::format("{0} may have joined and left since; order it again if {0} still waits",
-                         order.change->member.name),
-             End::kFailed);
+             order.change->member.name + " may have joined and left since", End::kFailed);
   }
   if (now >= *majority_since_ + kMajorityBeforeAdoption) {
     for (const OrderId& id : OpenOrders(acts_on)) {

@@ -81,17 +81,27 @@ bool WaitsForAbsentMember(const Json& moves) {
   return !moves.is_null() && std::ranges::any_of(moves.at("partitions"), is_held);
 }
 
-std::string DescribeReceiver(const Json& receiver, bool is_held) {
+bool IsFullIn(const Json& moves, const std::string& member) {
+  return !moves.is_null() && moves.value("full", std::set<std::string>()).contains(member);
+}
+
+std::string DescribeReceiver(const Json& receiver, const Json& moves) {
   const auto partitions = receiver.at("partitions").get<uint64_t>();
   const auto copied = receiver.at("copied").get<uint64_t>();
   const auto bytes = receiver.at("bytes").get<uint64_t>();
   const Json& bytes_left = receiver.at("bytes_left");
   const uint64_t left = bytes_left.is_number() ? bytes_left.get<uint64_t>() : 0;
+  const auto name = receiver.at("to").get<std::string>();
+  // A full node fetches records that it cannot store, so its bytes show no progress.
+  const bool is_full = IsFullIn(moves, name);
   std::string line =
-      fmt::format("{} {} {} of {} partitions, {} fetched", receiver.at("to").get<std::string>(),
-                  left > 0 ? Bar(bytes, bytes + left) : Bar(copied, partitions), copied, partitions,
-                  FormatBytes(bytes));
-  if (copied == partitions) return line + (is_held ? "" : "; copied, now being verified");
+      fmt::format("{} {} {} of {} partitions, {} fetched", name,
+                  left > 0 && !is_full ? Bar(bytes, bytes + left) : Bar(copied, partitions), copied,
+                  partitions, FormatBytes(bytes));
+  if (copied == partitions) {
+    return line + (WaitsForAbsentMember(moves) ? "" : "; copied, now being verified");
+  }
+  if (is_full) return line + "; waits for disk space";
   if (bytes_left.is_number()) {
     line += fmt::format(", about {} left", FormatBytes(left));
   }
@@ -169,11 +179,13 @@ std::vector<std::string> DescribeMoves(const Json& moves) {
   size_t all = switched;
   std::map<std::string, size_t> absent;
   std::map<std::string, size_t> copying;
+  std::map<std::string, size_t> unreleased;
   for (const Json& partition : moves.at("partitions")) {
-    if (!partition.at("switched").get<bool>()) ++all;
+    const bool has_switched = partition.at("switched").get<bool>();
+    if (!has_switched) ++all;
     const bool is_held = !partition.at("absent").empty();
     for (const Json& name : partition.at(is_held ? "absent" : "copying")) {
-      ++(is_held ? absent : copying)[name.get<std::string>()];
+      ++(has_switched ? unreleased : is_held ? absent : copying)[name.get<std::string>()];
     }
   }
   if (all == 0) return {};
@@ -183,15 +195,18 @@ std::vector<std::string> DescribeMoves(const Json& moves) {
   std::vector<std::string> lines = {
       fmt::format("Switched to their new replicas: {} of {} moving partitions.", switched, all)};
   for (const auto& [name, count] : copying) {
-    const Json full = moves.value("full", Json::array());
-    lines.push_back(fmt::format(
-        "{} for the copy on {}{}.", waiting(count), name,
-        std::find(full.begin(), full.end(), name) != full.end() ? ", whose disk is full" : ""));
+    lines.push_back(fmt::format("{} for the copy on {}{}.", waiting(count), name,
+                                IsFullIn(moves, name) ? ", whose disk is full" : ""));
   }
   for (const auto& [name, count] : absent) {
     lines.push_back(
         fmt::format("{} for {}, which does not answer; 'eddyctl doctor' says what to do.",
                     waiting(count), name));
+  }
+  for (const auto& [name, count] : unreleased) {
+    lines.push_back(fmt::format(
+        "Of the switched ones, {} for {}, which does not answer, before old copies are deleted.",
+        waiting(count), name));
   }
   return lines;
 }
@@ -212,7 +227,7 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
   if (rows.size() > 1) lines = FormatTable(rows);
   const Json moves = transfers.value("moves", Json());
   for (const Json& receiver : transfers.at("receivers")) {
-    lines.push_back(DescribeReceiver(receiver, WaitsForAbsentMember(moves)));
+    lines.push_back(DescribeReceiver(receiver, moves));
   }
   if (!moves.is_null()) {
     for (std::string& line : DescribeMoves(moves)) lines.push_back(std::move(line));

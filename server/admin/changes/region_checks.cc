@@ -137,8 +137,8 @@ std::string AdviseOnEmptiedRegion(const ring::Layout& before, const ring::Layout
     return "move it first with 'eddyctl bucket set NAME regions=OTHER', or drop it";
   }
   return fmt::format(
-      "first keep {0} for it with 'eddyctl cluster set-weight {0} {1}', or start a replacement "
-      "with --replace {2}",
+      "first keep {0} for it with 'eddyctl cluster set-weight {0} {1}' and 'eddyctl cluster "
+      "commit', or start a replacement with --replace {2}",
       ring::MachineOf(remaining->name), lost->weight, ring::MachineOf(lost->name));
 }
 

@@ -6,6 +6,7 @@ import itertools
 import json
 import random
 import shutil
+import subprocess
 import threading
 import time
 import unittest
@@ -364,6 +365,31 @@ class MembershipTest(unittest.TestCase):
             self.order(n1, "join", "n4")
             n4.wait_ready()
             self.assertIn("n4", self.members(n1))
+
+    def test_a_wait_treats_a_member_that_is_cut_off_like_one_that_is_down(self):
+        with Cluster(3, flags=("--enable-fault-injection",)) as cluster:
+            cluster.wait_for_format(20)
+            n1, n2, _ = cluster.nodes
+            n1.admin("fault.set", rules=[{"peer": f"{node.address}:{harness.PEER}", "drop": True} for node in cluster.nodes[1:]])
+            self.order(n2, "set-weight", "n3", "120")
+            self.assertEqual(n1.admin("cluster.show")["versions"], [1])
+
+    def test_a_wait_names_the_full_disk_that_holds_it_up(self):
+        with Cluster(4, flags=("--enable-fault-injection",), environment={"EDDY_BACKGROUND_BYTES_PER_SECOND": "64KiB"}) as cluster:
+            n1, n2 = cluster.nodes[:2]
+            cluster.wait_for_format(20)
+            with n1.resp() as client:
+                for number in range(300):
+                    client.ask("EDDY.PUT", "large", number, "v" * 10_000)
+            self.assertEqual(n1.ctl("cluster", "leave", "n4", "--yes").returncode, OK)
+            harness.wait_until(lambda: n1.admin("cluster.show")["moves"], "the move to begin")
+            n2.admin("fault.set", rules=[], disk_full=True)
+            with subprocess.Popen([harness.EDDYCTL, "cluster", "wait", "--node", n1.address], stderr=subprocess.PIPE) as wait:
+                try:
+                    self.assertTrue(any(b"Waiting for disk space on n2" in line for line in wait.stderr))
+                finally:
+                    wait.kill()
+            self.assertIn(b"waits for disk space", n1.ctl("transfers").stdout)
 
     def test_a_plan_tells_when_only_buckets_with_fewer_replicas_move(self):
         with Cluster(3) as cluster:

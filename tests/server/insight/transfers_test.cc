@@ -44,7 +44,15 @@ TEST(Transfers, SaysWhichPartitionsHaveSwitchedAndForWhomTheOthersWait) {
   EXPECT_THAT(DescribeMoves(moves),
               ElementsAre("Switched to their new replicas: 5 of 7 moving partitions.",
                           "1 partition waits for the copy on n4.",
-                          HasSubstr("2 partitions wait for n2, which does not answer")));
+                          HasSubstr("1 partition waits for n2, which does not answer; "),
+                          HasSubstr("Of the switched ones, 1 partition waits for n2")));
+}
+
+TEST(Transfers, AFullReceiverHasNoEstimate) {
+  Json transfers = MergeTransfers({{"n4", Said(8, 2, 1000)}});
+  transfers["moves"] = Json::parse(R"({"switched": 0, "partitions": [], "full": ["n4"]})");
+  EXPECT_THAT(DescribeTransfers(transfers),
+              ::testing::Contains(::testing::EndsWith("fetched; waits for disk space")));
 }
 
 TEST(Transfers, WhatIsDoneSaysWhatTheRestTakes) {

@@ -31,6 +31,7 @@ struct Moving {
   uint64_t version = 0;
   std::set<std::string> awaited;
   std::set<std::string> unreachable;  // see NamesOfUnreachable
+  std::set<std::string> full;         // awaited members without disk space
   bool keeps_surplus = false;         // of a cancelled change, until those are back
 };
 
@@ -59,11 +60,30 @@ void NoteAwaitedMembers(const Json& moves, Moving* moving) {
       for (const Json& name : partition.at(role)) moving->awaited.insert(name.get<std::string>());
     }
   }
+  for (const std::string& name : moves.value("full", std::set<std::string>())) {
+    if (moving->awaited.contains(name)) moving->full.insert(name);
+  }
   std::erase_if(moving->unreachable, [&](const std::string& name) {
     return std::ranges::none_of(moving->awaited, [&](const std::string& awaited) {
       return ring::MachineOf(awaited) == ring::MachineOf(name);
     });
   });
+}
+
+// How far a member's layouts have come.
+std::pair<uint64_t, uint64_t> NewestAndOldest(const Json& answer) {
+  const Json& versions = answer.at("versions");
+  return {versions.back().get<uint64_t>(), versions.front().get<uint64_t>()};
+}
+
+// Whether the member has missed decisions because it is cut off, although this program reaches it.
+// It then counts like one that is down.
+bool IsLeftBehind(const Json& answer, const Json& newest) {
+  const auto is_cut_off = [&](const Json& member) {
+    return member.value("id", "") == answer.at("id") && !member.value("reachable", true);
+  };
+  return NewestAndOldest(answer) < NewestAndOldest(newest) &&
+         std::ranges::any_of(newest.at("members"), is_cut_off);
 }
 
 // kUnavailable if no member answers.
@@ -72,10 +92,12 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   Moving moving;
   std::vector<Json> answers;
   const auto replies = AskAdminOfAll(global, addresses, "cluster.show", "{}");
-  for (const auto& said : replies) {
-    if (!said) continue;
-    Json json = ParseNodeAnswer(*said);
-    if (json.is_object() && json.value("member", false)) answers.push_back(std::move(json));
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (!replies[i]) continue;
+    Json json = ParseNodeAnswer(*replies[i]);
+    if (!json.is_object() || !json.value("member", false)) continue;
+    json["id"] = addresses[i].node.ToHex();
+    answers.push_back(std::move(json));
   }
   // A replacement refuses every login until it has the cluster's users, so the refusal of one node
   // says nothing. The others report its progress.
@@ -83,20 +105,17 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
     return std::unexpected(
         RefusalAmong(replies).value_or(Error{Code::kUnavailable, "no member answers"}));
   }
-  const Json* newest = nullptr;
-  for (const Json& answer : answers) {
-    const uint64_t version = answer.at("versions").back().get<uint64_t>();
-    if (newest == nullptr || version > moving.version) newest = &answer;
-    moving.version = std::max(moving.version, version);
-  }
+  const auto newest = std::ranges::max_element(answers, {}, NewestAndOldest);
+  moving.version = NewestAndOldest(*newest).first;
   bool is_handed_over = true;
   bool is_cancelled = false;
   for (const Json& answer : answers) {
+    moving.settled = moving.settled && answer.at("orders").empty();
+    if (IsLeftBehind(answer, *newest)) continue;
     moving.fills += answer.at("fills").get<uint64_t>();
     moving.filled += answer.at("filled").get<uint64_t>();
     moving.settled = moving.settled && answer.at("versions").size() == 1 &&
-                     answer.at("versions").back().get<uint64_t>() == moving.version &&
-                     answer.at("orders").empty();
+                     answer.at("versions").back().get<uint64_t>() == moving.version;
     is_handed_over = is_handed_over && answer.at("handed_over").get<bool>();
     is_cancelled = is_cancelled || answer.value("cancelled", false);
   }
@@ -126,16 +145,21 @@ void AddNewMembers(const GlobalOptions& global, std::vector<client::Address>* ad
 }
 
 // Names each of them once, and not for a brief absence. `looks` counts how often each was missed.
-void NoteUnreachableMachines(const Output& output, const Moving& moving,
-                             std::map<std::string, int>* looks) {
+void NoteObstacles(const Output& output, const Moving& moving, std::map<std::string, int>* looks) {
   constexpr int kLooksMissed = 8;
   for (const std::string& name : moving.unreachable) {
     if (++(*looks)[name] != kLooksMissed) continue;
     output.Note(fmt::format(
-        "Waiting for {0}, which is unreachable. Start it. If it is permanently lost, check "
-        "'eddyctl doctor' first; its replacement ends this wait, and so does its removal with "
+        "Waiting for {0}, which is unreachable. Start it, or repair its network. If it is "
+        "permanently lost, check 'eddyctl doctor' first; its replacement ends this wait, and so "
+        "does its removal with "
         "'eddyctl cluster leave {0} --force --yes'.",
         name));
+  }
+  for (const std::string& name : moving.full) {
+    if (++(*looks)[name + " is full"] != kLooksMissed) continue;
+    output.Note(fmt::format(
+        "Waiting for disk space on {}. Free some, or run 'eddyctl cluster cancel'.", name));
   }
 }
 
@@ -219,7 +243,7 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
     } catch (const Json::exception&) {
       return std::unexpected(kUnreadable);
     }
-    if (!moving.settled) NoteUnreachableMachines(output, moving, &looks_missed);
+    if (!moving.settled) NoteObstacles(output, moving, &looks_missed);
     settled = moving.settled ? settled + 1 : 0;
     return HowFar{.done = moving.filled, .total = moving.fills, .ended = settled == kLooksSettled};
   });
