@@ -57,7 +57,7 @@ void Fences::Pass(OpContext& context, const Topology& topology, RemovalRounds* r
   bool is_urgent = false;
   for (auto& [asker, fence] : fences_) {
     if (!fence.request || fence.told) continue;
-    if (fence.request->removal_round != 0 && !rounds->HasHeard(asker)) continue;
+    if (fence.request->removal_round != 0 && rounds->AwaitsAnswerOf(asker)) continue;
     if (!rounds->Confirm(fence.request->removal_round) || !fence.under_way.empty()) continue;
     if (fence.request->removal_round != 0) {
       askers.push_back(asker);

@@ -47,10 +47,11 @@ class RemovalRounds {
     return peer.value < peers_.size() ? peers_[peer.value].copied : std::nullopt;
   }
 
-  // Whether this node knows the member's last round. To confirm a later one before that would hide
-  // that this disk is behind.
-  bool HasHeard(PeerIndex member) const {
-    return member == kSelf || (member.value < peers_.size() && peers_[member.value].has_answered);
+  // Whether this node has asked for the member's last round, and has no answer yet. To confirm a
+  // later round before that would hide that this disk is behind.
+  bool AwaitsAnswerOf(PeerIndex member) const {
+    return member != kSelf && HasNews() &&
+           (member.value >= peers_.size() || !peers_[member.value].has_answered);
   }
   // Both are true once the mark is durable, so ask again until then. Round 0 needs no mark.
   [[nodiscard]] bool Confirm(uint64_t round);
