@@ -268,7 +268,9 @@ std::string EditJudge::CheckSum(std::string_view record, int64_t Edit::* part, i
   const std::string shown = Look(record, {"GET"});
   const auto text = types::ReplyReader(shown).Next();
   const int64_t sum = text ? sign * types::ParseInteger(text->text).value_or(0) : 0;
-  if (sum <= most && (!kept || sum >= least)) return {};
+  // A repeated packet is a new transaction to a node whose tiny memory has dropped the first.
+  const bool may_repeat = part == &Edit::paid && repeats_ && !remembers_;
+  if ((sum <= most || may_repeat) && (!kept || sum >= least)) return {};
   return fmt::format(
       "a number has changed by {}, of {} that were acknowledged and {} that were asked for", sum,
       least, most);
