@@ -73,8 +73,10 @@ void TombstoneWitness::Receive(OpContext& context, PeerIndex from,
 }
 
 void TombstoneWitness::DiscardOutdatedCopy(OpContext& context) {
-  if (!outdated_) {
-    if (!background_.mender().catches_up()) context.counters.Add(Count::kOutdatedDisksFound);
+  if (!outdated_ && !background_.mender().catches_up()) {
+    context.counters.Add(Count::kOutdatedDisksFound);
+  }
+  if (!outdated_ || (outdated_->done() && outdated_->round() < rounds_.marks().completed)) {
     outdated_.emplace(background_.setting(), &rounds_);
     outdated_readers_ = UnderWay();
   }
@@ -86,7 +88,7 @@ void TombstoneWitness::DiscardOutdatedCopy(OpContext& context) {
   node_.lease.BeginHistory();
   commands_.executor().chunks().NoteMissedWrites();
   background_.anti_entropy().MendFrom(context.now.monotonic, outdated_->far_sources());
-  rounds_.NoteDiscarded();
+  rounds_.NoteDiscarded(outdated_->round());
 }
 
 void TombstoneWitness::Tick(OpContext& context) {

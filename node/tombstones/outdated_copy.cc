@@ -89,7 +89,7 @@ void OutdatedCopy::Discard(OpContext& context, storage::StoreResult page) {
   next_ = std::move(page.next);
   for (storage::ScannedRow& row : page.rows) {
     // Nobody can read a corrupt row.
-    if (!row.record || MayBeNewerThan(rounds_.marks().completed, *row.record)) continue;
+    if (!row.record || MayBeNewerThan(round_, *row.record)) continue;
     const Verdict verdict = Judge(row.key);
     has_failed_ |= verdict == Verdict::kUnknown || setting_.errands.full();
     if (verdict != Verdict::kDiscard || setting_.errands.full()) continue;

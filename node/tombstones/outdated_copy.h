@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,11 +27,14 @@ class OutdatedCopy {
  public:
   // `rounds` outlives this.
   OutdatedCopy(const Activity::Setting& setting, const RemovalRounds* rounds)
-      : setting_(setting), rounds_(*rounds) {}
+      : setting_(setting), rounds_(*rounds), round_(rounds->marks().completed) {}
 
   // Requires that no operation is under way that has read the outdated records.
   void Continue(OpContext& context);
   bool done() const { return step_ == Step::kDone; }
+  // The last round that was known at the start. A later one needs another pass, because this one
+  // keeps the records that are newer than its round.
+  uint64_t round() const { return round_; }
   // The other regions that have records which no replica in this one can refill.
   ring::RegionMask far_sources() const { return far_sources_; }
 
@@ -47,6 +51,7 @@ class OutdatedCopy {
 
   const Activity::Setting setting_;
   const RemovalRounds& rounds_;
+  const uint64_t round_;
   Step step_ = Step::kMarking;
   // The owners whose hints are still to be read, from the back; nullopt stands for the records.
   std::vector<std::optional<NodeId>> spaces_;

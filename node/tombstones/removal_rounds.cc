@@ -98,7 +98,7 @@ void RemovalRounds::Tick(OpContext& context) {
 
 void RemovalRounds::Store(OpContext& context) {
   RemovalMarks next = marks_;
-  if (has_discarded_) next.confirmed = next.completed;
+  next.confirmed = std::max(next.confirmed, discarded_);
   if (next == stored_ || is_storing_ || setting_.errands.full()) return;
   is_storing_ = true;
   const auto stored = [this, next](OpContext& later, const storage::StoreResult& result) {
@@ -107,8 +107,6 @@ void RemovalRounds::Store(OpContext& context) {
     stored_ = next;
     if (next.confirmed <= marks_.confirmed) return;
     marks_.confirmed = next.confirmed;
-    // A later round may have become known meanwhile. The discarded copy was older than that too.
-    has_discarded_ = is_behind();
     UpdateAlarm();
     for (const PeerIndex member : setting_.topology.others()) {
       if (later.peers.Reachable(member)) Tell(later, member, /*wants_reply=*/false);

@@ -56,8 +56,8 @@ class RemovalRounds {
   // Both are true once the mark is durable, so ask again until then. Round 0 needs no mark.
   [[nodiscard]] bool Confirm(uint64_t round);
   [[nodiscard]] bool Complete(uint64_t round, uint64_t layout);
-  // The outdated copy is gone. The node stays behind until that is durable.
-  void NoteDiscarded() { has_discarded_ = true; }
+  // What was older than this round is gone. The node stays behind until that is durable.
+  void NoteDiscarded(uint64_t round) { discarded_ = round; }
   // This node has all that the other replicas have.
   void NoteRefilled();
 
@@ -90,7 +90,7 @@ class RemovalRounds {
   RemovalMarks marks_;
   RemovalMarks stored_;  // durable
   bool is_alarmed_;
-  bool has_discarded_ = false;
+  uint64_t discarded_ = 0;  // a round
   bool is_storing_ = false;
   std::vector<Peer> peers_;  // by index
 };

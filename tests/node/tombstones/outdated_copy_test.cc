@@ -30,13 +30,16 @@ class OutdatedRegionTest : public ::testing::Test {
         .value()
         .layout;
   }
-  // The other node knows of round 5, and its own records are as recent as `copied`.
-  void HearOfRemoval(uint64_t copied) {
+  // The other node knows of this round, and its own records are as recent as `copied`.
+  void HearOfRound(uint64_t round, uint64_t copied) {
     bench_.Receive(Bench::Peer(2), wire::RemovalNotice{.marks = {.member_since = 1,
-                                                                 .confirmed = 5,
+                                                                 .confirmed = round,
                                                                  .copied = copied,
-                                                                 .completed = 5,
+                                                                 .completed = round,
                                                                  .completed_layout = 1}});
+  }
+  void HearOfRemoval(uint64_t copied, uint64_t round = 5) {
+    HearOfRound(round, copied);
     for (int i = 0; i < 40; ++i) {
       bench_.Advance(std::chrono::milliseconds(50));
       bench_.Sync();
@@ -61,6 +64,24 @@ TEST_F(OutdatedRegionTest, KeepsItsCopyIfNoOtherIsMoreRecent) {
   HearOfRemoval(0);
   EXPECT_FALSE(bench_.Stored(RecordKeyOf("k")).empty());
   EXPECT_TRUE(AnswersReads());
+}
+
+TEST_F(OutdatedRegionTest, DiscardsAgainIfItHearsOfALaterRoundMeanwhile) {
+  lattice::Record between;
+  between.Put({}, {.dot = {ActorId{9, 6}, 2}, .timestamp = {7 << 16}, .value = "deleted"}, {});
+  bench_.Receive(Bench::Peer(2), wire::WriteRequest{.key = RecordKeyOf("between"),
+                                                    .record = storage::EncodeRecord(between),
+                                                    .budget = std::chrono::seconds(1)});
+  bench_.Sync();
+  HearOfRound(5, 5);
+  for (int i = 0; i < 40 && !bench_.Stored(RecordKeyOf("k")).empty(); ++i) {
+    bench_.Advance(std::chrono::milliseconds(50));
+    bench_.Sync();
+  }
+  ASSERT_TRUE(bench_.Stored(RecordKeyOf("k")).empty());
+  ASSERT_FALSE(bench_.Stored(RecordKeyOf("between")).empty());
+  HearOfRemoval(9, 9);
+  EXPECT_TRUE(bench_.Stored(RecordKeyOf("between")).empty());
 }
 
 TEST_F(OutdatedRegionTest, ConfirmsNoRoundBeforeItHasHeardOfTheLastOne) {

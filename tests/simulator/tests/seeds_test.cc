@@ -233,6 +233,10 @@ TEST(PinnedSeeds, RecogniseAnOldDiskWhoseFirstMessageIsAFence) {
   EXPECT_EQ(RunSeed(799'611'031).violation, "");
 }
 
+TEST(PinnedSeeds, DiscardAllOfASnapshotThatWasTakenWhileItsNodeWasBehind) {
+  EXPECT_EQ(RunSeed(799'810'395).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }
