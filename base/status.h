@@ -48,6 +48,7 @@ enum class Reason : uint8_t {
   kContended = 9,     // other clients are changing the same keys
   kNoSuchTable = 10,  // the cluster has no table of that name
   kNoPrimary = 11,    // it depends on a key whose primary replicas this node cannot reach
+  kCounting = 12,     // the replicas have not counted their keys since their start
 };
 
 struct Error {

@@ -173,7 +173,8 @@ Progress KeyCount::Decide(OpContext& context) {
     return patient ? Progress::kUnderWay : AskAll(context);
   counted_.incomplete =
       verdict.counting
-          ? Error{Code::kBusy, "the replicas are still counting their keys; try again later"}
+          ? Error{Code::kBusy, "the replicas are still counting their keys; try again later",
+                  Reason::kCounting}
           : Error{Code::kUnavailable, "too few replicas can count their keys; start the others"};
   return Progress::kDone;
 }

@@ -237,6 +237,13 @@ TEST(PinnedSeeds, DiscardAllOfASnapshotThatWasTakenWhileItsNodeWasBehind) {
   EXPECT_EQ(RunSeed(799'810'395).violation, "");
 }
 
+TEST(PinnedSeeds, KeepDbSizeSerialWhenTheLeaderIsOverloaded) {
+  RunOptions options;
+  options.plan.seed = 799'840'633;
+  options.plan.log = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }

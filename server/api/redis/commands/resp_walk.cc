@@ -442,8 +442,7 @@ RespSteps CountLoggedKeys(CountingLimit* limit, Way way, uint64_t listing) {
   const auto replies = co_await way.Ask(std::move(request));
   const auto answer = [limit, counted = replies[0]](
                           Way ended, const std::optional<node::KeyChanges>& changes) {
-    if (counted.error && counted.error->code == Code::kBusy &&
-        counted.error->reason != Reason::kSuperseded) {
+    if (counted.error && counted.error->reason == Reason::kCounting) {
       return EstimateSize(std::move(ended), {CursorRange()});
     }
     if (!counted.error && counted.answered > 0 && changes && !changes->is_flushed) {

@@ -36,6 +36,28 @@ TEST(CountingLimit, ADatabaseWithTooManyNamesIsCountedWithoutThem) {
   }
 }
 
+TEST(CountingLimit, AnOverloadedLeaderGivesNoEstimate) {
+  FakeFront front(1);
+  RespClients clients;
+  FakeConnection connection(&front, {.clients = &clients});
+  const auto ask = [&](const std::string& line) {
+    connection.Receive(line + "\r\n");
+    connection.Turn();
+    while (front.Step()) connection.Turn();
+    return connection.TakeSent();
+  };
+  for (const char* command : {"SELECT 1", "SET a 1"}) ask(command);
+  clients.logged_databases.set(1);
+  // Only a serial listing minds this limit.
+  clients.counting_limit.names_max = 0;
+  for (const Reason reason : {Reason::kCounting, Reason::kNone}) {
+    front.AnswerNext({.result = node::ListingReply{.listing = 1}.Encode()});
+    front.AnswerNext({.error = Error{Code::kBusy, "try again later", reason}});
+    EXPECT_EQ(ask("DBSIZE"), ":1\r\n");
+    EXPECT_EQ(clients.counting_limit.exceeded, reason == Reason::kNone ? 1U : 0U);
+  }
+}
+
 TEST(CountingLimit, WithoutCountsTheSizeIsExtrapolatedFromTheFirstKeys) {
   constexpr int kKeys = 40'000;
   std::map<uint64_t, std::string> by_token;
