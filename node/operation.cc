@@ -18,7 +18,12 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
   if (reply.error && context.router.RoutesAgain(context, origin, reply)) return;
   if (origin.answers_retries && context.recent.has_retries()) {
     for (const auto& retry : context.recent.TakeRetries(origin.request)) {
-      AnswerAndCount(context, retry.origin, wire::ClientReply(reply));
+      // That this try has taken nothing says nothing about tries that went to other leaders.
+      const bool is_open = retry.origin.command.repeated && !origin.command.repeated &&
+                           reply.waiting != wire::Waiting::kNo;
+      AnswerAndCount(
+          context, retry.origin,
+          is_open ? wire::ClientReply{.error = EarlierTryIsInTheWay()} : wire::ClientReply(reply));
     }
   }
   if (origin.awaited_regions != 0 && !reply.error && reply.waiting == wire::Waiting::kNo) {

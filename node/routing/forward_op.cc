@@ -38,6 +38,11 @@ Error LeaderFailed() {
           std::string(kReadOrRetry)};
 }
 
+Error EarlierTryIsInTheWay() {
+  return {Code::kBusy, "nothing done: an earlier try of the command was under way; try again",
+          Reason::kSuperseded};
+}
+
 bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded) {
   return context.peers.Reachable(member) && std::ranges::find(excluded, member) == excluded.end();
 }

@@ -18,6 +18,8 @@ namespace eddy::node {
 
 Error NoReplicaReachable();
 Error LeaderFailed();
+// For a resent blocking command that meets an earlier try at its leader. It is sent once more.
+Error EarlierTryIsInTheWay();
 bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded);
 
 // The other nodes that could coordinate a request: the replicas that reads use, those that newer

@@ -450,6 +450,10 @@ void Executor::Conclude(OpContext& context, Run& run) {
   for (Run::Request& request : run.requests) {
     request.reply = {.result = std::move(request.output.reply)};
     request.reply->error = request.output.error;
+    if (request.output.waits_as) {
+      request.reply = {.waiting = wire::Waiting::kOver};
+      request.output.on_done = nullptr;
+    }
   }
   if (const Run::Request& only = run.requests.front();
       !run.is_group() && only.output.reserves_for > Duration{}) {

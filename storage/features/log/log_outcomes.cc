@@ -95,7 +95,7 @@ Result<std::optional<std::string>> LogOutcomes::ReplyTo(const Request& request,
     const auto kept = sender->second.From(request.id.sequence);
     if (kept != sender->second.kept.end() && kept->sequence == request.id.sequence) {
       if (!kept->reply.empty()) return kept->reply;
-      return OutcomeIsUnknown("it was done, and its reply was too long to be kept");
+      return OutcomeIsUnknown("it has run, and its reply was not kept");
     }
   }
   if (!request.repeated) return std::nullopt;

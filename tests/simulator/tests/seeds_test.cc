@@ -244,6 +244,13 @@ TEST(PinnedSeeds, KeepDbSizeSerialWhenTheLeaderIsOverloaded) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, LoseNoJobToTheFirstTryOfAResentBlockingPop) {
+  RunOptions options;
+  options.plan.seed = 799'950'870;
+  options.plan.log = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }

@@ -8,18 +8,34 @@
 #include <vector>
 
 #include "base/text/words.h"
+#include "node/routing/forward_op.h"
 #include "storage/records/lifetime.h"
 #include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
+namespace {
+
+bool IsResent(const Run::Request& request) {
+  return request.edit.coordination.origin.command.repeated;
+}
+
+}  // namespace
+
 bool BlockingRuns::Enter(OpContext& context, const Run& run) {
   const Origin& origin = run.coordination().origin;
-  if (room_.Find(origin.request) != nullptr) {
-    if (room_.Return(origin, run.id())) return true;
-    // Its node has not heard that it waits here.
-    Answer(context, origin, {.waiting = wire::Waiting::kBegun});
-    return false;
+  if (const WaitingRoom::Waiter* const known = room_.Find(origin.request)) {
+    if (!origin.command.repeated) {
+      if (room_.Return(origin, run.id())) return true;
+      // Its node has not heard that it waits here.
+      Answer(context, origin, {.waiting = wire::Waiting::kBegun});
+      return false;
+    }
+    if (known->run != 0) {
+      AnswerError(context, origin, EarlierTryIsInTheWay(), 0, 0);
+      return false;
+    }
+    room_.Leave(origin.request, false);
   }
   if (room_.closed() || room_.size() >= node_.options.operations_max) {
     context.counters.Add(Count::kRefusedBusy);
@@ -39,7 +55,7 @@ bool BlockingRuns::DismissLeaving(OpContext& context, Run& run) {
   const auto leaves = [&](const Run::Request& request) {
     const WaitingRoom::Waiter* const waiter =
         request.may_wait() ? room_.Find(request.id()) : nullptr;
-    if (waiter == nullptr || !waiter->leaves) return false;
+    if (waiter == nullptr || !waiter->leaves || IsResent(request)) return false;
     room_.Leave(request.id(), false);
     node_.operations.recent().Forget(request.id());
     request.edit.Answer(context, {.waiting = wire::Waiting::kOver});
@@ -52,6 +68,10 @@ void BlockingRuns::PutToSleep(OpContext& context, Run& run) {
   std::erase_if(run.requests, [&](const Run::Request& request) {
     const ProgramOutput& output = request.output;
     if (!output.waits_as) return false;
+    if (IsResent(request)) {
+      room_.Leave(request.id(), false);
+      return false;
+    }
     std::vector<std::string_view> again = {kProgramCommand, *output.waits_as};
     again.insert(again.end(), request.keys.begin(), request.keys.end());
     // The reply carries the request to ask next time, if that is another one.

@@ -1,5 +1,9 @@
 // What the executor does in the waiting room (node/features/commands/blocking/waiting_room.h) for
-// requests that may block. Part of the node, on its thread.
+// requests that may block.
+//
+// A resent request neither sleeps nor leaves: its first try may have taken an element, or may still
+// do so. It is recorded like any command, and if it finds nothing, its node asks again with a new
+// command id. Part of the node, on its thread.
 #pragma once
 
 #include "node/features/commands/blocking/waiting_room.h"
@@ -18,6 +22,7 @@ class BlockingRuns {
   // Answers and removes the requests whose clients wait no longer. True: there were some.
   bool DismissLeaving(OpContext& context, Run& run);
   // Answers and removes the requests that have found nothing. They sleep until a key changes.
+  // Resent ones stay in the run.
   void PutToSleep(OpContext& context, Run& run);
   // Before the run's write: marks the keys that will hold nothing, so that it wakes nobody in vain.
   static void MarkDrained(Run& run);

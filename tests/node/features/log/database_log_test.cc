@@ -852,6 +852,77 @@ TEST_F(CompleteEntryTest, TheNextTermRepeatsALongReplyAndPublishesTheMessage) {
   EXPECT_EQ(bench_.published(), std::vector<std::string>{"done"});
 }
 
+// A blocking pop is resent to this node, while its first try is still on the way to a leader.
+class ResentWaitTest : public CompleteEntryTest {
+ protected:
+  ResentWaitTest() {
+    bench_.node().SetProgramRunner([this](const ProgramInput& input) {
+      if (!has_job_) return ProgramOutput{.reply = "nil", .waits_as = std::string(input.program)};
+      ++taken_;
+      return ProgramOutput{.reply = "job"};
+    });
+  }
+  void Send(uint64_t op, uint64_t command, bool repeated) {
+    wire::ForwardRequest forward{
+        .op = op, .request = RequestOf({kProgramCommand, "pop", "n"}), .waited = Duration{}};
+    forward.request.id = {9, 1};
+    forward.command = {.id = {7, command}, .repeated = repeated};
+    bench_.Receive(Bench::Peer(2), std::move(forward));
+  }
+  wire::ClientReply ReplyTo(uint64_t op) {
+    for (wire::ForwardReply& each : bench_.Sent<wire::ForwardReply>(Bench::Peer(2))) {
+      if (each.op == op) return std::move(each.reply);
+    }
+    return {.result = "no reply"};
+  }
+  void ExpectFirstTryToTakeNothing(uint64_t command) {
+    bench_.Receive(Bench::Peer(2), wire::WaitNotice{.requests = {{9, 1}}, .leave = true});
+    has_job_ = true;
+    Send(99, command, /*repeated=*/false);
+    Settle();
+    EXPECT_EQ(taken_, 0);
+  }
+
+  bool has_job_ = false;
+  int taken_ = 0;
+};
+
+TEST_F(ResentWaitTest, SaysThatItFoundNothingOnlyAfterAVote) {
+  Send(2, 1, /*repeated=*/true);
+  Elect();
+  EXPECT_FALSE(bench_.HasSent<wire::ForwardReply>(Bench::Peer(2)));
+  Settle();
+  EXPECT_EQ(ReplyTo(2).waiting, wire::Waiting::kOver);
+  ExpectFirstTryToTakeNothing(1);
+}
+
+TEST_F(ResentWaitTest, IsNotDismissedBeforeItsOutcomeIsKnown) {
+  Send(2, 1, /*repeated=*/true);
+  bench_.Receive(Bench::Peer(2), wire::WaitNotice{.requests = {{9, 1}}, .leave = true});
+  Settle();
+  EXPECT_EQ(ReplyTo(2).waiting, wire::Waiting::kOver);
+  ExpectFirstTryToTakeNothing(1);
+}
+
+TEST_F(ResentWaitTest, RunsAlthoughAnEarlierRequestOfItsClientSleepsHere) {
+  Send(1, 1, /*repeated=*/false);
+  Settle();
+  ASSERT_EQ(ReplyTo(1).waiting, wire::Waiting::kBegun);
+  Send(2, 2, /*repeated=*/true);
+  Settle();
+  EXPECT_EQ(ReplyTo(2).waiting, wire::Waiting::kOver);
+  ExpectFirstTryToTakeNothing(2);
+}
+
+TEST_F(ResentWaitTest, DoesNotShareTheSleepOfATryThatIsUnderWay) {
+  Send(1, 1, /*repeated=*/false);
+  Send(3, 1, /*repeated=*/true);
+  Settle();
+  const wire::ClientReply reply = ReplyTo(3);
+  ASSERT_TRUE(reply.error);
+  EXPECT_EQ(reply.error->reason, Reason::kSuperseded);
+}
+
 TEST_F(CompleteEntryTest, AMessageByItselfIsDecidedWithoutASync) {
   bench_.node().SetProgramRunner([](const ProgramInput&) {
     return ProgramOutput{.reply = "1",
