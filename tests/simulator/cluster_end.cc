@@ -198,11 +198,10 @@ void Cluster::OnPhase() {
       if (AllReaped()) EnterPhase(Phase::kDraining, kDrainMax);
       break;
     case Phase::kDraining:
-      if (!Drained() || AskForCount()) break;
+      if (!Drained() || (tables_ && !tables_->CheckDroppedRows()) || AskForCount()) break;
       CheckEdits();
       CheckRegisters();
       CheckTransactions();
-      if (tables_) tables_->CheckDroppedRows();
       EnterPhase(Phase::kOver, Duration{});
       break;
     case Phase::kOver:
@@ -232,7 +231,7 @@ void Cluster::OnPhaseOverdue() {
       "equal replicas were not found equal",
       "the clients could not read their keys",
       "tombstones were left behind",
-      "operations were left in flight"};
+      "operations were left in flight, or the rows of an expired stream on a disk"};
   checker_.Fail(
       fmt::format("faults have stopped, and {}", kUnfinished[static_cast<size_t>(phase_)]));
 }

@@ -240,12 +240,15 @@ server::Task<bool> TableClients::UseScratchTable() {
 
 // --- The end
 
-std::string TableClients::DroppedRow() const {
+std::string TableClients::DroppedRow(bool only_emptied) const {
   for (const auto& node : *setting_.nodes) {
     if (!node->ready()) continue;
+    const auto emptied = only_emptied ? emptied_.find(node->name()) : emptied_.end();
+    const DroppedTables& dropped =
+        emptied != emptied_.end() ? emptied->second : node->buckets().dropped_tables();
     for (const auto& [key, record] : node->RowsOfTables()) {
       const uint64_t id = OrderedBucket::Parse(storage::BucketIn(key))->id;
-      if (!node->buckets().dropped_tables().Contains(id)) continue;
+      if (!dropped.Contains(id)) continue;
       return fmt::format("dropped: {} has a row of the deleted table or index {}", node->name(),
                          id);
     }
@@ -253,8 +256,9 @@ std::string TableClients::DroppedRow() const {
   return {};
 }
 
-void TableClients::CheckDroppedRows() const {
-  if (const std::string row = DroppedRow(); !row.empty()) Fail(row + " again");
+bool TableClients::CheckDroppedRows() const {
+  if (const std::string row = DroppedRow(/*only_emptied=*/true); !row.empty()) Fail(row + " again");
+  return DroppedRow().empty();
 }
 
 size_t TableClients::LiveEntries(std::string_view bucket) const {
@@ -304,7 +308,11 @@ server::Task<std::string> TableClients::Unfinished(std::string_view table) {
     if (table == kGlobalTable || entries == expected.size()) continue;
     co_return fmt::format("tidy: {} has {} entries for {} items", name, entries, expected.size());
   }
-  co_return DroppedRow();
+  if (std::string row = DroppedRow(); !row.empty()) co_return row;
+  for (const auto& node : *setting_.nodes) {
+    if (node->ready()) emptied_[node->name()] = node->buckets().dropped_tables();
+  }
+  co_return std::string();
 }
 
 server::Task<bool> TableClients::Conclude() {

@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ordered_bucket.h"
 #include "base/random.h"
 #include "tests/simulator/availability/probe.h"
 #include "tests/simulator/plan.h"
@@ -58,8 +59,9 @@ class TableClients {
   bool Finish();
   // Requires a plan with lasting faults.
   void Send(const Probe& probe);
-  // For the very end: none has returned since Finish.
-  void CheckDroppedRows() const;
+  // For the very end: no row of a deleted table has returned since Finish. False: a stream has
+  // expired since then, and its rows are still to be removed.
+  bool CheckDroppedRows() const;
   std::map<std::string, uint64_t> Counters() const { return counters_; }
 
  private:
@@ -108,8 +110,9 @@ class TableClients {
   Task<bool> Conclude();
   // Empty, or what has not come to rest yet.
   Task<std::string> Unfinished(std::string_view table);
-  // Empty, or a row of a deleted table or index that a node has.
-  std::string DroppedRow() const;
+  // Empty, or a row of a deleted table or index that a node has. `only_emptied`: of those that
+  // the node had removed already.
+  std::string DroppedRow(bool only_emptied = false) const;
   size_t LiveEntries(std::string_view bucket) const;
   void Note(size_t item, ItemOperation operation);
   void Fail(std::string what) const { setting_.fail(std::move(what)); }
@@ -165,6 +168,7 @@ class TableClients {
   std::optional<StreamClients> streams_;
   std::optional<Task<bool>> run_;
   std::optional<Task<bool>> conclusion_;
+  std::map<std::string, DroppedTables> emptied_;  // by node, when none had such a row
 };
 
 }  // namespace eddy::sim

@@ -207,6 +207,14 @@ TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, RemoveTheRowsOfAStreamThatExpiresAtTheVeryEnd) {
+  RunOptions options;
+  options.plan.seed = 799'963'253;
+  options.plan.tables = options.plan.streams = true;
+  options.length = kStreamsLength;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
   RunOptions options;
   options.plan.seed = 794'012'178;
