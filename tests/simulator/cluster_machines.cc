@@ -60,6 +60,7 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
     if (auto* reply = std::get_if<wire::TreeReply>(&message)) reply->known = false;
   }
   if (availability_) availability_->NoteSent(from, message);
+  if (const auto* reply = std::get_if<wire::ForwardReply>(&message)) edits_.NoteSent(from, *reply);
   Machines::Sent(from, to, std::move(message));
 }
 

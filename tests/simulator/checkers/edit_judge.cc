@@ -188,6 +188,18 @@ EditJudge::Ask EditJudge::DrawEarlyCount() {
               .action = wire::GetAction{.words = PackWords(words)}}};
 }
 
+void EditJudge::NoteSent(NodeIndex from, const wire::ForwardReply& sent) {
+  const wire::ClientReply& reply = sent.reply;
+  if (!repeats_ || reply.id.client != kTickets) return;
+  const auto edit = edits_.find(kTickets + reply.id.sequence - 1);
+  if (edit == edits_.end()) return;
+  if (reply.error && reply.error->code != Code::kUnknownOutcome) {
+    edit->second.refusals.emplace(from, sent.op);
+  } else if (edit->second.refusals.erase({from, sent.op}) > 0) {
+    ++edit->second.copies_run;
+  }
+}
+
 std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& reply,
                                      VirtualTime now) {
   if (ticket == count_ticket_ && !reply.error)
@@ -263,7 +275,7 @@ std::string EditJudge::CheckSum(std::string_view record, int64_t Edit::* part, i
   int64_t most = 0;
   for (const auto& [ticket, edit] : edits_) {
     least += edit.done ? edit.*part : 0;
-    most += edit.*part;
+    most += edit.*part * (1 + edit.copies_run);
   }
   const std::string shown = Look(record, {"GET"});
   const auto text = types::ReplyReader(shown).Next();

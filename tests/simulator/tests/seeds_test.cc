@@ -215,6 +215,10 @@ TEST(PinnedSeeds, RemoveTheRowsOfAStreamThatExpiresAtTheVeryEnd) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, CountTheCopyOfARefusedTransactionThatTheNetworkRepeats) {
+  EXPECT_EQ(RunSeed(799'913'728).violation, "");
+}
+
 TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
   RunOptions options;
   options.plan.seed = 794'012'178;
