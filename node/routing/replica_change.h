@@ -14,12 +14,15 @@ struct ReplicaChange {
   ReplicaCount n;
   std::vector<PeerIndex> from = {};  // removed members included
   std::vector<PeerIndex> to = {};
+  // A replica was removed, and the new ones alone could leave one of its writes in a single zone.
+  bool narrows_zones = false;
 
   bool Keeps(PeerIndex replica) const { return std::ranges::count(to, replica) > 0; }
   // A replica that stays copies too if the list shrinks, because a write may have reached few of
-  // those that stay.
+  // those that stay, or if it may be needed as a second zone.
   bool MustCopy(PeerIndex replica) const {
-    return Keeps(replica) && (to.size() < from.size() || std::ranges::count(from, replica) == 0);
+    return Keeps(replica) &&
+           (to.size() < from.size() || narrows_zones || std::ranges::count(from, replica) == 0);
   }
 
   // Whether the old replicas for which `has_done` holds can speak for all of them. They must be a

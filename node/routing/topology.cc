@@ -351,6 +351,28 @@ std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCou
   return sources;
 }
 
+// A write that the removed replica shared with one survivor is then on that one and the new ones.
+bool Topology::NarrowsZones(const Live& from, const List& before, const Live& to, const List& after,
+                            ReplicaCount n) const {
+  // A vote does not wait for a second zone.
+  if (IsLinearizable(n)) return false;
+  std::vector<PeerIndex> survivors;
+  AddOwners(from, before, &survivors);
+  if (std::erase_if(survivors, [&](PeerIndex each) { return !IsMember(each); }) == 0) return false;
+  std::set<std::string_view> new_zones;
+  std::set<std::string_view> zones;
+  for (const ring::MemberIndex member : after) {
+    const std::string& zone = to.layout.member(member).zone;
+    zones.insert(zone);
+    if (std::ranges::count(survivors, to.peer_of[member.value]) == 0) new_zones.insert(zone);
+  }
+  const auto shares_zone = [&](ring::MemberIndex member) {
+    return IsMember(from.peer_of[member.value]) &&
+           new_zones.contains(from.layout.member(member).zone);
+  };
+  return zones.size() > 1 && new_zones.size() == 1 && std::ranges::any_of(before, shares_zone);
+}
+
 ReplicaChange Topology::CopyOf(ring::PartitionId partition, ReplicaCount n) const {
   const auto has_self = [](const Live& live, const List& list) {
     return std::ranges::any_of(
@@ -366,7 +388,8 @@ ReplicaChange Topology::CopyOf(ring::PartitionId partition, ReplicaCount n) cons
   for (const Live& live : older) {
     const List list = ListOf(live, region(), partition, n);
     gained |= !has_self(live, list) || list.size() > newest.size() ||
-              (list.size() < newest.size() && !moves_by_partition_);
+              (moves_by_partition_ ? NarrowsZones(live, list, live_.back(), newest, n)
+                                   : list.size() < newest.size());
     has_near_copy &= std::ranges::any_of(
         list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
     AddOwners(live, list, &copy.from);
@@ -390,9 +413,11 @@ void Topology::AddChanges(Between layouts, ring::PartitionId partition, ReplicaC
   const auto regions = static_cast<ring::RegionMask>(RegionsIn(from, n) | RegionsIn(to, n));
   for (ring::RegionId id; id.value < ring::kRegionsMax; ++id.value) {
     if (!ring::HasRegion(regions, id)) continue;
-    ReplicaChange change{.n = n};
-    AddOwners(from, ListOf(from, id, partition, n), &change.from);
-    AddOwners(to, ListOf(to, id, partition, n), &change.to);
+    const List before = ListOf(from, id, partition, n);
+    const List after = ListOf(to, id, partition, n);
+    ReplicaChange change{.n = n, .narrows_zones = NarrowsZones(from, before, to, after, n)};
+    AddOwners(from, before, &change.from);
+    AddOwners(to, after, &change.to);
     if (!std::ranges::is_permutation(change.from, change.to)) changes->push_back(std::move(change));
     if (IsLinearizable(n)) break;
   }

@@ -117,8 +117,8 @@ class Topology {
   // From whom this node must copy a partition's keys, because the newest layout gives them to it
   // and an older live one does not: the owners by the older ones that are still members. Likewise
   // where the older list has another length: a write that was enough for that one may lack on more
-  // of the newest one's owners than a read leaves out. Where nobody in this region had them, the
-  // owners in the other regions.
+  // of the newest one's owners than a read leaves out. So it is where a removal narrows the zones.
+  // Where nobody in this region had them, the owners in the other regions.
   std::vector<PeerIndex> Sources(ring::PartitionId partition, ReplicaCount n) const;
   // The same as a change: all those replicas, also this node and removed ones, and the newest
   // layout's in all regions. `from` is empty if this node need not copy.
@@ -210,6 +210,9 @@ class Topology {
               ReplicaCount n) const;
   // Appends those that `owners` lacks.
   static void AddOwners(const Live& live, const List& list, std::vector<PeerIndex>* owners);
+  // See ReplicaChange::narrows_zones.
+  bool NarrowsZones(const Live& from, const List& before, const Live& to, const List& after,
+                    ReplicaCount n) const;
   // nullopt: no region stores such keys.
   std::optional<ring::RegionId> NearestRegion(ReplicaCount n) const;
   // `walk_of(const Live&)`: the owners and then the fallback nodes; empty for a layout that does

@@ -29,13 +29,16 @@ TEST(ReplicaChange, NeedsAllSurvivorsOfARemoval) {
   EXPECT_TRUE(CoversChange(change, {}, {1, 2, 3}));
 }
 
-TEST(ReplicaChange, ReplicasThatStayCopyOnlyIfTheListShrinks) {
+TEST(ReplicaChange, ReplicasThatStayCopyOnlyIfTheListShrinksOrTheZonesNarrow) {
   const ReplicaChange grows{.n = {}, .from = {{1}, {2}}, .to = {{1}, {2}, {3}}};
   EXPECT_FALSE(grows.MustCopy({1}));
   EXPECT_TRUE(grows.MustCopy({3}));
   const ReplicaChange shrinks{.n = {}, .from = grows.to, .to = grows.from};
   EXPECT_TRUE(shrinks.MustCopy({1}));
   EXPECT_FALSE(shrinks.MustCopy({3}));
+  const ReplicaChange narrows{.n = {}, .from = {{1}, {2}}, .to = {{1}, {3}}, .narrows_zones = true};
+  EXPECT_TRUE(narrows.MustCopy({1}));
+  EXPECT_FALSE(narrows.MustCopy({2}));
 }
 
 }  // namespace
