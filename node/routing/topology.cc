@@ -388,8 +388,8 @@ ReplicaChange Topology::CopyOf(ring::PartitionId partition, ReplicaCount n) cons
   for (const Live& live : older) {
     const List list = ListOf(live, region(), partition, n);
     gained |= !has_self(live, list) || list.size() > newest.size() ||
-              (moves_by_partition_ ? NarrowsZones(live, list, live_.back(), newest, n)
-                                   : list.size() < newest.size());
+              (list.size() < newest.size() && !moves_by_partition_) ||
+              NarrowsZones(live, list, live_.back(), newest, n);
     has_near_copy &= std::ranges::any_of(
         list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
     AddOwners(live, list, &copy.from);

@@ -160,7 +160,7 @@ LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& 
     }
     // So may a former one, because a layout ends without waiting for its handover.
     for (const ring::Member& member : layout.members()) {
-      if (layouts.table() == nullptr || layout.RegionOf(member).id() != region) continue;
+      if (layout.RegionOf(member).id() != region) continue;
       const uint64_t version = RemovedIn(layouts, member.id, layout.version());
       if (version != 0 && removed_zones.insert(member.zone).second) {
         lost_in = std::max(lost_in, version);

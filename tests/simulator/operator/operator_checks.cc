@@ -277,9 +277,9 @@ std::vector<insight::Finding> OperatorChecks::CheckAdvice(SimNode* asked) {
   }
   const insight::BucketRules rules = asked->admin().Rules();
   std::vector<insight::Finding> findings = insight::Diagnose(facts, "", rules);
-  bool has_problem = false;
+  std::string problem;
   for (const insight::Finding& finding : findings) {
-    has_problem |= finding.weight == insight::Weight::kProblem;
+    if (finding.weight == insight::Weight::kProblem) problem = finding.text;
     if (finding.advice.contains("--yes"))
       cluster_.Wrong("advice: it skips the question: " + finding.advice);
     if (!finding.advice.contains("--lost") && !finding.advice.contains("--replace")) continue;
@@ -292,10 +292,11 @@ std::vector<insight::Finding> OperatorChecks::CheckAdvice(SimNode* asked) {
   }
   const insight::Health health =
       JudgeCluster(asked->admin().layout(), insight::ViewsOf(facts), rules).health;
+  const bool has_problem = !problem.empty();
   if (health.verdict == (has_problem ? insight::Verdict::kSafe : insight::Verdict::kImpaired) &&
       may_hide && Predict()) {
-    cluster_.Wrong(fmt::format("advice: doctor finds {} problem, and status says {}",
-                               has_problem ? "a" : "no", health.headline));
+    cluster_.Wrong(fmt::format("advice: doctor finds {}, and status says {}",
+                               has_problem ? "that " + problem : "no problem", health.headline));
   }
   return findings;
 }
