@@ -171,6 +171,50 @@ std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   return fmt::format("{}", fmt::join(parts, ", and "));
 }
 
+// What is wrong with the nodes, whichever partitions they hold.
+struct Faults {
+  std::string state;  // names the worst fault
+  std::vector<std::string> advice = {};
+  bool has_failure = false;  // other than corruption and its repair
+  bool has_corruption = false;
+  bool has_slow_node = false;
+};
+
+Faults FindFaults(const std::vector<NodeView>& views, bool cut) {
+  Faults faults{.state = SayAllAreReady(views)};
+  const auto rebuilding =
+      NamesOf(views, [](const NodeView& view) { return FindMissingTrees(view).has_value(); });
+  if (!rebuilding.empty()) faults.state = NodesThat(rebuilding, "rebuilding Merkle trees");
+  const auto slow =
+      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_node_slow") > 0U; });
+  if (!slow.empty()) {
+    faults.state = NodesThat(slow, "much slower than the other nodes");
+    faults.advice.push_back(
+        fmt::format("Check the disk and CPU of {}, and the network for delay and packet loss.",
+                    fmt::join(slow, ", ")));
+  }
+  const auto relayed =
+      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_broken_links") > 0U; });
+  if (!relayed.empty()) {
+    faults.state = NodesThat(relayed, "using a relay because of a broken link");
+    faults.advice.emplace_back(
+        "Repair the network before you stop a node: 'eddyctl doctor' names the broken links and "
+        "their relays.");
+  }
+  const auto damaged = NamesOf(
+      views, [](const NodeView& view) { return CounterOf(view, "now_damaged_partitions") > 0; });
+  if (!damaged.empty())
+    faults.state = NodesThat(damaged, "repairing corrupt records from the other replicas");
+  const bool has_outage = cut || !std::ranges::all_of(views, &NodeView::ready) ||
+                          std::ranges::any_of(views, IsOutOfSpace);
+  if (has_outage) faults.state = SayWhatFailed(views, cut);
+  faults.has_corruption = !damaged.empty();
+  faults.has_slow_node = !slow.empty();
+  faults.has_failure =
+      has_outage || !relayed.empty() || !slow.empty() || (!rebuilding.empty() && damaged.empty());
+  return faults;
+}
+
 }  // namespace
 
 std::optional<uint64_t> CounterOf(const NodeView& view, std::string_view name) {
@@ -259,6 +303,17 @@ std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout&
   return views;
 }
 
+Health JudgeNodes(const std::vector<NodeView>& views) {
+  const Faults faults = FindFaults(views, WithinReach(views).size() > 1);
+  Health health{
+      .verdict = faults.has_failure || faults.has_corruption ? Verdict::kDegraded : Verdict::kSafe,
+      .headline = {},
+      .state = faults.state,
+      .advice = faults.advice};
+  Advise(views, &health);
+  return health;
+}
+
 Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   if (SpansRegions(views)) return JudgeRegions(layout, views);
   const std::set<std::set<NodeId>> reach = WithinReach(views);
@@ -279,10 +334,6 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const size_t majority = replicas / 2 + 1;
   health.failures_tolerated = JudgeSafety(layout, views).serving.nodes;
 
-  const auto silent = NamesOf(views, [](const NodeView& view) { return !view.ready(); });
-  const auto damaged = NamesOf(
-      views, [](const NodeView& view) { return CounterOf(view, "now_damaged_partitions") > 0; });
-  const bool full = std::ranges::any_of(views, IsOutOfSpace);
   const std::string margin = health.failures_tolerated == 0
                                  ? "One more failure would make some keys unavailable."
                                  : fmt::format("They stay available if any {} fail{}.",
@@ -290,32 +341,12 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
                                                health.failures_tolerated == 1 ? "s" : "");
   health.verdict = Verdict::kDegraded;
   if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
-  health.state = SayAllAreReady(views);
-  const auto rebuilding =
-      NamesOf(views, [](const NodeView& view) { return FindMissingTrees(view).has_value(); });
-  if (!rebuilding.empty()) health.state = NodesThat(rebuilding, "rebuilding Merkle trees");
-  const auto slow =
-      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_node_slow") > 0U; });
-  if (!slow.empty()) {
-    health.state = NodesThat(slow, "much slower than the other nodes");
-    health.advice.push_back(
-        fmt::format("Check the disk and CPU of {}, and the network for delay and packet loss.",
-                    fmt::join(slow, ", ")));
-  }
+  const Faults faults = FindFaults(views, cut);
+  health.state = faults.state;
+  health.advice = faults.advice;
   const auto leaderless = NamesOf(views, [](const NodeView& view) {
     return view.ready() && CounterOf(view, "now_leaderless_databases") > 0U;
   });
-  const auto relayed =
-      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_broken_links") > 0U; });
-  if (!relayed.empty()) {
-    health.state = NodesThat(relayed, "using a relay because of a broken link");
-    health.advice.emplace_back(
-        "Repair the network before you stop a node: 'eddyctl doctor' names the broken links and "
-        "their relays.");
-  }
-  if (!damaged.empty())
-    health.state = NodesThat(damaged, "repairing corrupt records from the other replicas");
-  if (!silent.empty() || cut || full) health.state = SayWhatFailed(views, cut);
   if (IsLoneAndNotReady(views)) {
     health.headline = fmt::format("NOT SAFE: {}, and knows no other member. It serves no requests.",
                                   health.state);
@@ -335,15 +366,14 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "and writes of their keys can fail.",
         health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
         cut ? " within reach of some node" : "");
-  } else if ((cut || !slow.empty()) && !leaderless.empty()) {
+  } else if ((cut || faults.has_slow_node) && !leaderless.empty()) {
     health.verdict = Verdict::kImpaired;
     health.headline = fmt::format("NOT SAFE: {}. {}, so its commands fail there.", health.state,
                                   NodesThat(leaderless, "cut off from the leader of a database"));
-  } else if (!silent.empty() || cut || full || !relayed.empty() || !slow.empty() ||
-             (!rebuilding.empty() && damaged.empty())) {
+  } else if (faults.has_failure) {
     health.headline =
         fmt::format("DEGRADED: {}. All keys are readable and writable. {}", health.state, margin);
-  } else if (!damaged.empty()) {
+  } else if (faults.has_corruption) {
     health.headline = fmt::format("DEGRADED: {}. All nodes are ready.", health.state);
   } else if (health.failures_tolerated == 0) {
     health.headline =

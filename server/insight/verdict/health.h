@@ -78,6 +78,9 @@ std::set<std::set<NodeId>> WritableWithinReach(const std::vector<NodeView>& view
 // reaches them, so those that it does count as ready.
 std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout& layout);
 
+// For nodes whose partitions are unknown: safe or degraded, with the state and the advice alone.
+Health JudgeNodes(const std::vector<NodeView>& views);
+
 // `views` are all members of `layout`. It assumes standard buckets; see cluster_verdict.h.
 Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views);
 

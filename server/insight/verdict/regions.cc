@@ -71,7 +71,8 @@ RegionView DescribeRegion(const std::vector<NodeView>& views, const std::string&
   return region;
 }
 
-// nullopt: none of its members has listed its replicas.
+// nullopt: none of its members has listed its replicas. An arbiter has none, and nodes do not list
+// them for each other.
 std::optional<ring::Layout> LayoutOfRegion(const ring::Layout& layout,
                                            const std::vector<NodeView>& views,
                                            const std::string& region) {
@@ -218,26 +219,32 @@ Health JudgeRegions(const ring::Layout& layout, const std::vector<NodeView>& vie
   std::vector<std::string> verdicts;  // of the regions that are not safe by themselves
   for (const RegionView& region : regions) {
     const std::string name = ShownRegionName(region.name);
-    const auto own = region.ready > 0 ? LayoutOfRegion(layout, views, region.name) : std::nullopt;
-    if (!own && region.ready == 0) {
+    if (region.ready == 0) {
       faults.push_back(fmt::format("region {} is {}", name,
                                    region.answering == 0 ? "down or cut off" : "not ready"));
       health.advice.push_back(fmt::format(
           "Region {} catches up by itself when it is back. 'eddyctl doctor' says what to do if it "
           "is permanently lost.",
           name));
-    } else if (!own && region.ready < region.members) {
-      faults.push_back(
-          fmt::format("{} of {} members in {} are ready", region.ready, region.members, name));
+      continue;
     }
-    if (!own) continue;
-    const Health part = Judge(*own, ViewsIn(views, region.name));
+    const std::vector<NodeView> members = ViewsIn(views, region.name);
+    const auto own = LayoutOfRegion(layout, views, region.name);
+    const Health part = own ? Judge(*own, members) : JudgeNodes(members);
     health.verdict = std::max(health.verdict, part.verdict);
-    health.failures_tolerated = std::min(health.failures_tolerated, part.failures_tolerated);
-    health.partitions_impaired = std::max(health.partitions_impaired, part.partitions_impaired);
     for (const std::string& advice : part.advice) {
       if (std::ranges::count(health.advice, advice) == 0) health.advice.push_back(advice);
     }
+    if (!own && region.ready < region.members) {
+      faults.push_back(
+          fmt::format("{} of {} members in {} are ready", region.ready, region.members, name));
+    } else if (!own && part.verdict != Verdict::kSafe) {
+      states.push_back(fmt::format("in region {}, {}", name, part.state));
+      verdicts.push_back(fmt::format("In region {}, {}.", name, part.state));
+    }
+    if (!own) continue;
+    health.failures_tolerated = std::min(health.failures_tolerated, part.failures_tolerated);
+    health.partitions_impaired = std::max(health.partitions_impaired, part.partitions_impaired);
     if (part.verdict != Verdict::kSafe && !part.headline.starts_with("WORKING"))
       states.push_back(fmt::format("in region {}, {}", name, part.state));
     if (part.verdict != Verdict::kImpaired) serving.push_back(name);

@@ -263,6 +263,20 @@ TEST(PinnedSeeds, LoseNoJobToTheFirstTryOfAResentBlockingPop) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, SayInTheVerdictThatADiskInAnotherRegionIsFull) {
+  RunOptions options;
+  options.plan.seed = 800'103'837;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
+TEST(PinnedSeeds, CountAFormerReplicaAsASecondZoneWhenWholeLayoutsMove) {
+  RunOptions options;
+  options.plan.seed = 800'103'701;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }

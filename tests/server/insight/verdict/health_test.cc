@@ -60,6 +60,29 @@ Health JudgeWithFullDisks(uint32_t count, uint32_t full, uint32_t down = 0) {
   return Judge(*client::LayoutOf(status), views);
 }
 
+// As the console gathers them: the members of us do not say which partitions they hold.
+TEST(Health, AFaultCountsInARegionWhoseReplicasAreUnknown) {
+  const wire::NodeStatus local = StatusOf(3);
+  std::vector<NodeView> healthy;
+  for (wire::MemberStatus member : StatusOf(6).members) {
+    member.region = healthy.size() < 3 ? "eu" : "us";
+    healthy.push_back({member, wire::NodeStatus{.ready = true, .layout_version = 1}});
+  }
+  const ring::Layout layout = *client::LayoutOf(local);
+  EXPECT_EQ(Judge(layout, healthy).verdict, Verdict::kSafe);
+  for (const auto& [counter, state] : {std::pair{"now_out_of_room", "out of disk space"},
+                                       {"now_damaged_partitions", "repairing corrupt records"},
+                                       {"now_node_slow", "much slower"},
+                                       {"now_broken_links", "using a relay"}}) {
+    std::vector<NodeView> views = healthy;
+    views[4].status->counters = {{counter, 1}};
+    const Health health = Judge(layout, views);
+    EXPECT_EQ(health.verdict, Verdict::kDegraded) << counter;
+    EXPECT_THAT(health.headline, HasSubstr(fmt::format("In region us, n5 is {}", state)));
+    EXPECT_EQ(health.advice.size(), 1U) << counter;
+  }
+}
+
 TEST(Health, ARelayIsNeededOnlyWhileTheLinkIsBroken) {
   for (const uint32_t broken : {0U, 1U}) {
     wire::NodeStatus status = StatusOf(3);
