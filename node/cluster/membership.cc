@@ -34,6 +34,9 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     former_.Observe(*history_);
   }
   settings_.Restore(identity.settings, &history_);
+  // A new member that crashed after writing the settings has its layouts only in their row. It
+  // tells nobody of them until their own row is written.
+  if (history_ && identity.layouts.empty()) Changed();
   if (auto stored = LogAndOrders::Decode(identity.layout_log)) {
     log_ = std::move(stored->log);
     book_ = std::move(stored->book);

@@ -1,6 +1,7 @@
 #include "server/store/data_directory.h"
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -8,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/database_properties.h"
+#include "node/cluster/settings_book.h"
 #include "ring/layout_history.h"
 #include "ring/token.h"
 #include "server/store/cache_limits.h"
@@ -102,10 +104,17 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
                   .expiries = TakeExpiries(engine()),
                   .undo = *std::move(undo)};
   RecordCacheLimits(engine(), config.buckets);
-  if (claimed.identity.layouts.empty()) return claimed;
+  std::optional<ring::LayoutHistory> layouts;
+  if (claimed.identity.layouts.empty()) {
+    // A new member writes the settings, with a copy of the layouts, before the layouts' own row.
+    cluster::SettingsBook().Restore(claimed.identity.settings, &layouts);
+  } else {
+    auto stored = ring::LayoutHistory::Decode(claimed.identity.layouts);
+    if (!stored) return fail(stored.error());
+    layouts = *std::move(stored);
+  }
+  if (!layouts) return claimed;
 
-  const auto layouts = ring::LayoutHistory::Decode(claimed.identity.layouts);
-  if (!layouts) return fail(layouts.error());
   claimed.partition_bits = layouts->newest().partition_bits();
   if (config.partitions_given && config.partition_bits != claimed.partition_bits) {
     context_.log.Log(LogLevel::kWarning,

@@ -11,6 +11,9 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
+#include "node/cluster/settings.h"
+#include "ring/layout_history.h"
+#include "ring/planner.h"
 #include "storage/identity.h"
 #include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
@@ -69,6 +72,22 @@ TEST_F(ProcessTest, FoundsADirectoryAndStartsOnItAgain) {
   EXPECT_FALSE(Start(Configure()).has_value());
   EXPECT_EQ(MetaRows().at("cluster"), founded.at("cluster"));
   EXPECT_NE(MetaRows().at("actor"), founded.at("actor")) << "a fresh lease for each start";
+}
+
+TEST_F(ProcessTest, StartsWithTheClustersPartitionsAfterACrashBetweenSettingsAndLayouts) {
+  ASSERT_FALSE(Start(Configure()).has_value());
+  const NodeId self = storage::PeekIdentity(Open().get())->node;
+  const auto plan =
+      ring::PlanLayout({.members = {{.id = self, .name = "n1"}}, .partition_bits = 4});
+  ASSERT_TRUE(plan.has_value());
+  std::string row;
+  AppendBytes(&row, ring::LayoutHistory(plan->layout).Encode());
+  AppendBytes(&row, cluster::Settings().With({.id = "1", .changes = {{"a", "b"}}})->Encode());
+  storage::SealRow("settings", &row);
+  ASSERT_TRUE(
+      Open()->Write({{Space::kMeta, "settings", row}, {Space::kMeta, "layouts", std::nullopt}},
+                    storage::Logging::kLogged));
+  EXPECT_FALSE(Start(Configure()).has_value());
 }
 
 TEST_F(ProcessTest, RefusesADirectoryOfANewerFormatAndLeavesItAlone) {
