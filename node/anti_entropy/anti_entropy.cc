@@ -360,6 +360,18 @@ bool AntiEntropy::AwaitsFence(const Task& task, MonotonicTime now) const {
          std::ranges::any_of(TasksOf(task.partition, task.n), is_fenced);
 }
 
+// The hints of an overloaded replica may never end, so they delay its comparisons only once. One
+// that has returned refuses comparisons itself for as long as its hints keep arriving.
+bool AntiEntropy::AwaitsOwnHints(const OpContext& context, PeerIndex peer) {
+  constexpr std::chrono::seconds kHintWaitMax{10};
+  if (!context.hints.MayHold(context.peers.IdOf(peer))) {
+    hinted_since_.erase(peer);
+    return false;
+  }
+  const MonotonicTime now = context.now.monotonic;
+  return now < hinted_since_.try_emplace(peer, now).first->second + kHintWaitMax;
+}
+
 void AntiEntropy::TreeBuilt(MonotonicTime now, uint32_t partition) {
   auto task = std::ranges::lower_bound(tasks_, partition, {}, &Task::partition);
   for (; task != tasks_.end() && task->partition == partition; ++task) {
@@ -387,8 +399,7 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
       Postpone(index, now + kPause * 8);
     } else if ((awaits_hints_ && MayWait(task)) || AwaitsFence(task, now) ||
                (task.source && now < fills_resume_at_) ||
-               (!task.source && IsMended(task) &&
-                context.hints.MayHold(context.peers.IdOf(task.peer)))) {
+               (!task.source && IsMended(task) && AwaitsOwnHints(context, task.peer))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
     } else if (IsBeingFilled(task) || AwaitsRelay(context, task) || AwaitsCatchUp(task) ||
                (under_way_ >= usual_max && !CatchesUp(task))) {
@@ -530,6 +541,7 @@ std::optional<MonotonicTime> AntiEntropy::EqualSince() const {
 }
 
 void AntiEntropy::PeerUp(MonotonicTime now, PeerIndex peer) {
+  hinted_since_.erase(peer);
   if (period_ == Duration{}) return;
   // Long enough for hints to be found and sent.
   const MonotonicTime due = now + std::min(period_ / 8, kPause * 8);

@@ -186,6 +186,7 @@ class AntiEntropy {
   // for what is missing then.
   bool IsBeingFilled(const Task& task) const;
   bool AwaitsFence(const Task& task, MonotonicTime now) const;
+  bool AwaitsOwnHints(const OpContext& context, PeerIndex peer);
   // Lets the rest of a partition whose copy has begun go before others, so that it can switch.
   void FinishFirst(uint32_t partition);
   size_t FillingExchangesMax() const;
@@ -212,6 +213,7 @@ class AntiEntropy {
   size_t asked_ = 0;
   size_t fills_ = 0;
   bool awaits_hints_ = false;
+  std::map<PeerIndex, MonotonicTime> hinted_since_;  // since when comparisons wait for our hints
   MonotonicTime fills_resume_at_;
   std::optional<uint64_t> target_;  // the newest version, if partitions move one at a time
   // What this fill has copied of the partitions that have switched since.

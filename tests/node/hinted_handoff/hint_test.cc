@@ -471,6 +471,19 @@ TEST_F(HintDeliveryTest, ARoutineComparisonWaitsForAnnouncedHints) {
   EXPECT_TRUE(bench_.HasSent<wire::TreeRequest>(Bench::Peer(2)));
 }
 
+TEST_F(HintDeliveryTest, HintsThatNeverEndDelayAComparisonOnlyOnce) {
+  Miss({"k"});
+  bench_.Sent<wire::TreeRequest>(away_);
+  Return();
+  const auto compares_within = [&](int whole_seconds) {
+    for (int tick = 0; tick < 10 * whole_seconds; ++tick) bench_.Advance(milliseconds(100));
+    return !bench_.Sent<wire::TreeRequest>(away_).empty();
+  };
+  EXPECT_FALSE(compares_within(9));
+  EXPECT_TRUE(compares_within(30));
+  EXPECT_FALSE(HintAt(bench_, away_, "k").empty());
+}
+
 TEST_F(HintDeliveryTest, TheWaitEndsWhenTheDeliveryIsStuckOrItsNodeIsGone) {
   bench_.Receive(away_, wire::HintNotice{.delivers = true});
   bench_.Advance(seconds(9));
