@@ -156,6 +156,8 @@ void Cluster::OnPhase() {
       if (!Healed()) break;
       healed_as_ = NewestLayout()->version();
       if (plan_.limp != Limp::kNone && !limped_) {
+        // While a replica is under repair, a read quorum may need the slow node.
+        if (std::ranges::any_of(nodes_, &SimNode::IsUnderRepair)) break;
         BeginLimp();
         EnterPhase(Phase::kLimping, kLimpUnknown + kLimpWatched + seconds(1));
         break;

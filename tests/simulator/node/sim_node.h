@@ -159,6 +159,8 @@ class SimNode {
   const ring::LayoutHistory* layouts() const { return running() ? cluster_->layouts() : nullptr; }
   // Nothing is left to do about layouts: one is live, and whatever this node holds is its own.
   bool Settled() const;
+  // The process copies back records that its disk has lost, and refuses reads of them meanwhile.
+  bool IsUnderRepair() const { return node_->health_figures().damaged_ranges > 0; }
   // The node has heard that all members run this version.
   bool KnowsVersions() const {
     return running() && views_.empty() && cluster_->View().common_format == storage::kFormatVersion;

@@ -277,6 +277,22 @@ TEST(PinnedSeeds, CountAFormerReplicaAsASecondZoneWhenWholeLayoutsMove) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, SpreadDecisionsAfterANewMemberCrashedBetweenSettingsAndLayouts) {
+  EXPECT_EQ(RunSeed(800'300'418).violation, "");
+}
+
+TEST(PinnedSeeds, CompareWithAReplicaWhoseHintsNeverEnd) {
+  RunOptions options;
+  options.plan.seed = 800'300'416;
+  options.plan.tables = options.plan.streams = true;
+  options.length = kStreamsLength;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
+TEST(PinnedSeeds, SlowNoNodeDownWhileAnotherIsUnderRepair) {
+  EXPECT_EQ(RunSeed(800'400'207).violation, "");
+}
+
 TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }
