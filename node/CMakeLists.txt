@@ -40,7 +40,7 @@ eddy_library(eddy_node
           features/leaders/batch_journal.cc features/leaders/command_ids.cc features/leaders/confirmations.cc
           features/leaders/crash_recovery.cc features/leaders/hang_detector.cc features/leaders/leader_choice.cc
           features/leaders/leader_path.cc features/leaders/leadership.cc features/leaders/outcome_op.cc features/leaders/receipts.cc
-          features/leaders/recent_moves.cc features/leaders/resender.cc
+          features/leaders/full_replicas.cc features/leaders/recent_moves.cc features/leaders/resender.cc
           features/leaders/rollback_op.cc features/leaders/write_lanes.cc features/leaders/write_router.cc
           features/listing/chunk_page.cc features/listing/dropped_rows.cc features/listing/item_list.cc features/listing/key_count.cc
           features/listing/key_list.cc features/listing/range_page.cc

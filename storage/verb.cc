@@ -12,14 +12,18 @@ bool NeedsRoom(const StoreVerb& verb) {
   if (verb.uses_reserve) return false;
   if (std::holds_alternative<PutVerb>(verb.action)) return true;
   const auto* edit = std::get_if<EditVerb>(&verb.action);
-  if (edit == nullptr) return false;
+  return edit != nullptr && NeedsRoom(edit->words);
+}
+
+bool NeedsRoom(const ParsedCommand& edit) {
   const auto grows = [](std::span<const std::string_view> words) {
     return !words.empty() &&
            (words.front() == kJoinCommand || types::MannerOf(words) == types::Manner::kGrows);
   };
-  const auto vote = VoteIn(edit->words.unpacked());
+  if (const auto hold = HoldIn(edit.unpacked())) return grows(hold->unpacked);
+  const auto vote = VoteIn(edit.unpacked());
   const auto voted_on = vote ? UnpackWords(vote->words) : std::nullopt;
-  return grows(voted_on ? *voted_on : edit->words.unpacked());
+  return grows(voted_on ? *voted_on : edit.unpacked());
 }
 
 std::vector<RowName> RowsOf(const StoreVerb& verb) {

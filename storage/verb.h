@@ -358,6 +358,7 @@ struct StoreResult {
 // where there is little. Deletes, removals and the store's own rows do not. For a join that depends
 // on the stored record: see Store::RefuseNewValues.
 bool NeedsRoom(const StoreVerb& verb);
+bool NeedsRoom(const ParsedCommand& edit);
 
 // Whether it joins a record that another node has made.
 inline bool IsForeignJoin(const StoreVerb& verb) {

@@ -1,5 +1,7 @@
 #include "storage/store.h"
 
+#include "base/text/words.h"
+#include "storage/features/voted/intent.h"
 #include "tests/storage/store_fixture.h"
 
 namespace eddy::storage {
@@ -575,6 +577,16 @@ TEST_F(StoreTest, OnlyWhatLeavesAValueNeedsRoom) {
   EXPECT_FALSE(needs(RemoveVerb{}));
   EXPECT_FALSE(needs(ReadVerb{}));
   EXPECT_FALSE(needs(PutMetaVerb{"row"}));
+}
+
+TEST_F(StoreTest, TheLockOfATransactionNeedsRoomIfItsCommandsDo) {
+  const auto needs = [](const std::vector<std::string_view>& command) {
+    const std::string words = PackWords(command);
+    return NeedsRoom(
+        ParsedCommand(PackHold({.transaction = "t", .version = "v", .now = {}, .words = words})));
+  };
+  EXPECT_TRUE(needs({"SET", "value"}));
+  EXPECT_FALSE(needs({"DEL"}));
 }
 
 }  // namespace

@@ -56,7 +56,8 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
   } else if (const auto* const round = std::get_if<NewRoundCommand>(&kind)) {
     executor_.reader().Outbid(edit.coordination.key, round->greater_than);
     words = PackWords({&types::kSeveral, 1});
-    edit.dots = 1;  // for its ballot, because it may clear what has expired
+    edit.grows = false;  // reads wait for it, also on full disks
+    edit.dots = 1;       // for its ballot, because it may clear what has expired
   } else if (std::holds_alternative<RestoredCommand>(kind)) {
     executor_.chunks().InvalidateIndex(edit.coordination.key);
     return edit.Answer(context, {});

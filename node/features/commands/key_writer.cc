@@ -7,6 +7,7 @@
 #include "model/tables/item_edit.h"
 #include "model/types/string_notes.h"
 #include "node/features/commands/delete_needs_primary.h"
+#include "node/features/leaders/full_replicas.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/log/database_logs.h"
 #include "storage/features/voted/intent.h"
@@ -39,7 +40,19 @@ bool DeletesStringWithoutPrimary(const RecordChange& change) {
   return before && types::WinningString(*before) != nullptr;
 }
 
+Error ReplicasAreFull() {
+  return NothingWritten({Code::kUnavailable,
+                         "the disks of too many of the key's replicas are full: delete keys, free "
+                         "some disk space, or add nodes",
+                         Reason::kDiskFull});
+}
+
 }  // namespace
+
+bool KeyWriter::VoteLacksRoom(const OpContext& context, const Coordination& coordination) const {
+  return coordination.one_order && LacksRoom(context, coordination.placement) &&
+         !node_.buckets.Find(coordination.bucket).is_cache();
+}
 
 void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
   Operations& operations = node_.operations;
@@ -48,6 +61,10 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   if (IsOrderedBucket(coordination.bucket)) {
     Status current = node_.buckets.CheckTable(coordination.bucket, KnownTableIdIn(edit.words));
     if (!current) return edit.Answer(context, {.error = std::move(current.error())});
+  }
+  const bool lacks_room = VoteLacksRoom(context, coordination);
+  if (lacks_room && edit.grows && storage::NeedsRoom(edit.words)) {
+    return edit.Answer(context, {.error = ReplicasAreFull()});
   }
   const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(edit.words.unpacked());
   auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
@@ -63,8 +80,9 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   node_.fences.Succeed(opened->op, id);
   operations.recent().Begin(coordination.origin.request, id,
                             {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
-  operations.BeginWrite(context, std::move(coordination),
-                        PutOp::Edit{*std::move(verb), node_.no_room && !edit.grows});
+  operations.BeginWrite(
+      context, std::move(coordination),
+      PutOp::Edit{*std::move(verb), (node_.no_room || lacks_room) && !edit.grows});
 }
 
 void KeyWriter::Store(OpContext& context, Coordination coordination,
@@ -77,6 +95,10 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   }
   if (std::ranges::any_of(changes, DeletesStringWithoutPrimary)) {
     return AnswerError(context, coordination.origin, DeleteNeedsPrimary(), 0, 0);
+  }
+  const bool lacks_room = VoteLacksRoom(context, coordination);
+  if (lacks_room && grows) {
+    return AnswerError(context, coordination.origin, ReplicasAreFull(), 0, 0);
   }
   std::ranges::sort(changes, {}, &RecordChange::key);
   coordination.key = changes.front().key;
@@ -101,7 +123,7 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   coordination.op = operations.NextId();
   operations.BeginWrite(
       context, std::move(coordination),
-      PutOp::Batch{std::move(batch), node_.no_room && !grows, std::move(receipts)});
+      PutOp::Batch{std::move(batch), (node_.no_room || lacks_room) && !grows, std::move(receipts)});
 }
 
 void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedCommand words,
@@ -110,6 +132,10 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedComman
   if (operations.full()) {
     context.counters.Add(Count::kRefusedBusy);
     return AnswerError(context, coordination.origin, NothingWritten(TooManyOperations()), 0, 0);
+  }
+  const bool lacks_room = VoteLacksRoom(context, coordination);
+  if (lacks_room && grows && storage::NeedsRoom(words)) {
+    return AnswerError(context, coordination.origin, ReplicasAreFull(), 0, 0);
   }
   const uint64_t dots = storage::DotsForEdit(words.unpacked());
   auto verb = VerbOf(context, coordination, std::move(words), dots, opened);
@@ -120,7 +146,7 @@ void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedComman
   }
   coordination.op = operations.NextId();
   operations.BeginWrite(context, std::move(coordination),
-                        PutOp::Edit{*std::move(verb), node_.no_room && !grows});
+                        PutOp::Edit{*std::move(verb), (node_.no_room || lacks_room) && !grows});
 }
 
 Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordination& coordination,

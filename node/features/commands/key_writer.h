@@ -57,6 +57,11 @@ class KeyWriter {
                                    ParsedCommand words, uint64_t dots, OpenedKey* opened = nullptr);
 
  private:
+  // Too many replicas of a linearizable key are full. The leader then acts as if its own disk were
+  // full: it refuses what needs room, and the rest uses the reserve. Otherwise it would store
+  // values that no majority can accept, and each read would copy one of them into the reserve.
+  bool VoteLacksRoom(const OpContext& context, const Coordination& coordination) const;
+
   const Services node_;
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/features/leaders/confirmations.h"
+#include "node/features/leaders/full_replicas.h"
 #include "node/features/leaders/write_router.h"
 #include "node/features/log/vote_patches.h"
 #include "ring/token.h"
@@ -78,17 +79,6 @@ void WaitForLargeVotes(OpContext& context, LogEntry* decided, LogEntry* voting,
   }
 }
 
-PlaceMask FullReplicas(const OpContext& context, const Placement& placement) {
-  PlaceMask full = 0;
-  for (size_t place = 0; place < placement.replicas.size(); ++place) {
-    const PeerIndex peer = placement.replicas[place];
-    if (peer != kSelf && context.router.leadership().FitnessOf(peer) == wire::Fitness::kFull) {
-      full |= PlaceBit(place);
-    }
-  }
-  return full;
-}
-
 // Such a replica refuses votes until its lease is confirmed, so one vote may not be enough.
 bool HasHintedReplicaJustReturned(const OpContext& context) {
   const MonotonicTime since = context.now.monotonic - 2 * context.options.lease_wait;
@@ -112,16 +102,6 @@ Result<Topology::Placed> PlaceLog(const Services& node, const std::string& datab
     std::tie(request.bucket, request.key) = storage::NameOfLog(database);
   }
   return node.router.PlaceNow(request);
-}
-
-bool LacksRoom(const OpContext& context, const Placement& placement) {
-  const PlaceMask full = FullReplicas(context, placement);
-  if (full == 0) return false;
-  PlaceMask able = 0;
-  for (size_t place = 0; place < placement.replicas.size(); ++place) {
-    if (context.peers.Reachable(placement.replicas[place])) able |= PlaceBit(place);
-  }
-  return !placement.IsWriteQuorum(able & ~full);
 }
 
 DatabaseLog::DatabaseLog(const Services& services, std::string database)

@@ -41,8 +41,6 @@ namespace eddy::node {
 std::string LogKeyOf(std::string_view database);
 // The replicas that vote on that row, also after the database has lost its log.
 Result<Topology::Placed> PlaceLog(const Services& node, const std::string& database);
-// Whether the reachable replicas whose disks are not full are too few for a vote.
-bool LacksRoom(const OpContext& context, const Placement& placement);
 
 inline Error LeaderOfLogIsChanging() {
   return {Code::kBusy, "the database's leader is changing; try again", Reason::kSuperseded};

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/text/words.h"
 #include "model/types/chunks/chunked_key.h"
+#include "node/features/leaders/full_replicas.h"
 #include "node/features/leaders/write_router.h"
 #include "node/features/log/database_logs.h"
 #include "node/quorum/shown_record.h"

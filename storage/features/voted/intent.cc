@@ -60,8 +60,9 @@ std::optional<VoteWords> VoteIn(std::span<const std::string_view> words) {
 }
 
 std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
+  if (words.size() != 5 && words.size() != 6) return std::nullopt;
   const auto name = std::ranges::find(kHolds, words[0]);
-  if ((words.size() != 5 && words.size() != 6) || name == kHolds.end()) return std::nullopt;
+  if (name == kHolds.end()) return std::nullopt;
   int64_t now = 0;
   const auto [end, error] =
       std::from_chars(words[3].data(), words[3].data() + words[3].size(), now);

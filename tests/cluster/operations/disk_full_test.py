@@ -301,6 +301,44 @@ class DiskFullTest(unittest.TestCase):
                 self.assertEqual(sorted(client.ask("KEYS", "*")), [b"lasting", b"more"])
 
 
+class LinearizableTest(unittest.TestCase):
+    """A read of a linearizable key needs a majority that stores the same value, so it may have to write."""
+
+    def setUp(self):
+        self.nodes = self.enterContext(harness.Cluster(3, ("--enable-fault-injection",))).nodes
+        self.assertEqual(self.nodes[0].ctl("bucket", "create", "redis", "consistency=linearizable").returncode, harness.OK)
+        for node in self.nodes:
+            harness.wait_until(lambda node=node: b"linearizable" in node.ctl("bucket", "list").stdout, "the bucket to be known")
+        self.client = self.enterContext(self.nodes[0].resp())
+
+    def fill(self, *nodes):
+        for node in nodes:
+            node.admin("fault.set", rules=[], disk_full=True)
+        harness.wait_until(lambda: all(node.counter("now_out_of_room") for node in nodes), "full disks")
+
+    def test_a_key_that_a_full_replica_has_missed_is_readable_when_another_replica_dies(self):
+        self.fill(self.nodes[2])
+        for key in ("a", "b"):
+            self.client.ask("SET", key, "value")
+        self.nodes[1].kill()
+        self.assertEqual(self.client.ask("GET", "a"), b"value")
+        self.fill(self.nodes[0])
+        self.assertEqual(self.client.ask("GET", "b"), b"value")
+
+    def test_a_leader_with_space_refuses_what_the_other_replicas_cannot_store(self):
+        self.client.ask("MSET", "text", "old", "other", "old")
+        self.client.ask("SADD", "large", *map(str, range(2000)))
+        self.fill(*self.nodes[1:])
+        harness.wait_until(lambda: not succeeds(self.nodes[0], "SET", "probe", "value"), "a refusal")
+        for command in (("SET", "text", "new"), ("MSET", "text", "new", "other", "new"), ("SADD", "large", "new"),
+                        ("EVAL", "return redis.call('SET', KEYS[1], 'new')", "1", "text")):
+            with self.subTest(command[0]), self.assertRaisesRegex(harness.RespError, "^CLUSTERDOWN .*disks .* are full"):
+                self.client.ask(*command)
+        self.assertEqual(self.client.ask("MGET", "text", "other"), [b"old", b"old"])
+        self.assertEqual(self.client.ask("SREM", "large", "1", "new"), 1)
+        self.assertEqual(self.client.ask("DEL", "text", "other"), 2)
+
+
 class CompactTest(unittest.TestCase):
     def test_compact_frees_the_space_of_deleted_keys_on_the_members_that_it_is_given(self):
         with harness.Cluster(3) as cluster:
