@@ -30,19 +30,27 @@ ParcelOutcome ParcelOutcomeOf(const wire::ClientReply& reply, size_t records) {
 }
 
 // Removals may have left an old list without a quorum, and its switch may wait for these parcels.
-void SkipBrokenLists(const Topology& topology, uint8_t pw, Placement* placement) {
+void SkipBrokenLists(const Topology& topology, Topology::Placed* placed) {
+  Placement* const placement = &placed->placement;
   PlaceMask members = 0;
   for (size_t place = 0; place < placement->replicas.size(); ++place) {
     if (topology.IsMember(placement->replicas[place])) members |= PlaceBit(place);
   }
-  if (placement->Suffices(members, 0, pw)) return;
+  if (placement->Suffices(members, 0, placed->quorum.pw)) return;
   const auto is_broken = [&](const Placement::WriteSet& set) {
     return (set.places & ~members) != 0;
   };
   const auto whole = std::ranges::find_if_not(placement->write_sets, is_broken);
   if (whole != placement->write_sets.end()) {
     std::ranges::replace_if(placement->write_sets, is_broken, *whole);
+    return;
   }
+  // The region has no newer list because it gives up the bucket, so its survivors must do.
+  for (Placement::WriteSet& set : placement->write_sets) {
+    set.w = static_cast<uint8_t>(std::min<int>(set.w, CountPlaces(set.places & members)));
+    set.machines = {};
+  }
+  placed->quorum.pw = 0;
 }
 
 }  // namespace
@@ -95,7 +103,7 @@ void ParcelReceiver::Relay(OpContext& context, uint64_t id, std::span<wire::Keye
   if (!is_ours || 2 * node_.operations.size() >= node_.options.operations_max) {
     return context.inbox.relayed.push_back({id, {.error = TooManyOperations()}});
   }
-  if (!topology.settled()) SkipBrokenLists(topology, placed->quorum.pw, &placed->placement);
+  if (!topology.settled()) SkipBrokenLists(topology, &*placed);
   open_.at(static_cast<uint32_t>(id >> 32)).is_awaited |= bucket.w_regions > 1;
   node_.operations.BeginWrite(
       context,

@@ -302,6 +302,9 @@ void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) 
                                              node_.buckets.Find(storage::BucketIn(key)), {});
   // An absent record was never stored, or all regions have removed its tombstone.
   if (transfer->record.empty() || !placed) return Arrived(End(id));
+  // A region that gives up the bucket gets no new replicas for those that were removed.
+  const auto is_member = [this](PeerIndex peer) { return node_.topology.IsMember(peer); };
+  if (std::ranges::none_of(placed->placement.replicas, is_member)) return Arrived(End(id));
   const size_t bytes = key.size() + transfer->record.size();
   Charge(transfer, bytes);
   if (bytes <= kSmallRecordBytesMax) usual_bytes_ = (7 * usual_bytes_ + bytes) / 8;

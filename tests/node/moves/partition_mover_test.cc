@@ -25,14 +25,19 @@ class MovingNodeTest : public ::testing::Test {
     return member;
   }
 
-  // The bucket "b" is strict.
-  void Start(std::vector<ring::Member> members, NodeOptions options = {}) {
-    const std::string region = members.back().region;
-    const auto plan = ring::PlanLayout({.members = std::move(members), .first_region = region});
+  static BucketTable StrictBucket(RegionShares regions = {}) {
     BucketProperties properties;
     properties.sloppy = false;
+    properties.regions = std::move(regions);
     BucketTable buckets;
-    ASSERT_TRUE(buckets.Set("b", properties));
+    EXPECT_TRUE(buckets.Set("b", properties));
+    return buckets;
+  }
+
+  void Start(std::vector<ring::Member> members, NodeOptions options = {},
+             BucketTable buckets = StrictBucket()) {
+    const std::string region = members.back().region;
+    const auto plan = ring::PlanLayout({.members = std::move(members), .first_region = region});
     bench_ = std::make_unique<Bench>(plan.value().layout, options, std::move(buckets));
     bench_->GrantLeases();
   }
@@ -46,9 +51,9 @@ class MovingNodeTest : public ::testing::Test {
   }
   // All other members are fenced at its epoch.
   void Hear(const ring::LayoutHistory& news) {
-    bench_->Receive(Bench::Peer(2), wire::LayoutNews{.history = news.Encode()});
     for (const ring::Member& member : news.newest().members()) {
       if (member.id == Bench::Self()) continue;
+      bench_->Receive(member.id, wire::LayoutNews{.history = news.Encode()});
       bench_->Receive(member.id, wire::MoveNotice{.drained = news.epoch(),
                                                   .fenced = news.epoch(),
                                                   .target = news.newest().version()});
@@ -212,9 +217,9 @@ TEST_F(MovingNodeTest, ALeavingNodeServesWhileTheRegionsCannotVoteOnItsRemoval) 
 // This node is the only replica in eu, and us answers no parcel.
 class UnsentWritesTest : public MovingNodeTest {
  protected:
-  void StartWithAWrite(NodeOptions options = {}) {
+  void StartWithAWrite(NodeOptions options = {}, BucketTable buckets = StrictBucket()) {
     Start({MemberIn(2, "us"), MemberIn(3, "us", 0), MemberIn(4, "eu", 0), MemberIn(1, "eu")},
-          options);
+          options, std::move(buckets));
     bench_->Submit(PutOf("k", std::string(1000, 'v')));
     Run();
   }
@@ -239,6 +244,18 @@ TEST_F(UnsentWritesTest, DelayNoMoveOfOtherNodes) {
   MoveTo({MemberIn(2, "us", 0), MemberIn(3, "us"), MemberIn(4, "eu", 0), MemberIn(1, "eu")});
   Run();
   EXPECT_EQ(told_.fenced, layouts().epoch());
+}
+
+TEST_F(UnsentWritesTest, DelayNoMoveWhenARegionGivesUpTheirBucketAndHasLostItsReplicas) {
+  BucketTable buckets = StrictBucket({{.region = "eu"}});
+  buckets.SetBefore(/*since=*/2, {{"b", 3}}, {{"b", {}}});
+  StartWithAWrite({}, buckets);
+  bench_->PeerDown(Bench::Peer(2));
+  MoveTo({MemberIn(3, "us"), MemberIn(4, "eu"), MemberIn(1, "eu", 0)});
+  for (int second = 0; second < 5; ++second) Run();
+  const auto notices = bench_->Sent<wire::MoveNotice>(Bench::Peer(4));
+  ASSERT_FALSE(notices.empty());
+  EXPECT_EQ(notices.back().fenced, layouts().epoch());
 }
 
 TEST_F(UnsentWritesTest, AreSentAlthoughTheirOnlyReaderWasRemoved) {

@@ -289,6 +289,13 @@ TEST(PinnedSeeds, CompareWithAReplicaWhoseHintsNeverEnd) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, TakeParcelsInARegionThatGivesUpABucketAndHasLostItsQuorum) {
+  RunOptions options;
+  options.plan.seed = 800'541'247;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, SlowNoNodeDownWhileAnotherIsUnderRepair) {
   EXPECT_EQ(RunSeed(800'400'207).violation, "");
 }
