@@ -296,6 +296,13 @@ TEST(PinnedSeeds, TakeParcelsInARegionThatGivesUpABucketAndHasLostItsQuorum) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, RemoveALockThatHasExpiredOnlyByTheTimeOfTheLog) {
+  RunOptions options;
+  options.plan.seed = 800'521'883;
+  options.plan.log = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, SlowNoNodeDownWhileAnotherIsUnderRepair) {
   EXPECT_EQ(RunSeed(800'400'207).violation, "");
 }

@@ -36,11 +36,13 @@ class TokenJudge final : public RedisJudge {
   }
 
   // A lock that nobody has released has expired on some nodes only, if their clocks differ. DBSIZE
-  // and SCAN could then disagree about it.
+  // and SCAN could then disagree about it. DEL alone may keep one that has expired for its leader.
   void ReadBack() override {
     if (context_.plan().clock_skew_max == Duration{}) return;
     for (size_t lock = 0; lock < greatest_.size(); ++lock) {
-      context_.ReadBack({"DEL", fmt::format("fenced{}", lock)}, [](const RedisValue& /*count*/) {});
+      const std::string key = fmt::format("fenced{}", lock);
+      context_.ReadBack({"SET", key, "released"}, [](const RedisValue& /*status*/) {});
+      context_.ReadBack({"DEL", key}, [](const RedisValue& /*count*/) {});
     }
   }
 
