@@ -45,6 +45,9 @@ Json Microseconds(std::optional<Duration> time) {
 
 // A node also scans the partitions that it has never held, which moves no data.
 bool MayHoldDataOfOthers(const ring::LayoutHistory& layouts, const node::Node& node) {
+  // Sizes are up to a second old, and a node that leaves may be waiting with its latest records.
+  const ring::Member* const member = layouts.newest().Find(node.id());
+  if (member != nullptr && member->leaving) return true;
   const auto is_replica = [&](const ring::Layout& layout, ring::PartitionId partition, size_t n) {
     const ring::Member* const self = layout.Find(node.id());
     return self != nullptr &&

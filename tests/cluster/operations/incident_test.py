@@ -236,17 +236,17 @@ class SecondZoneTest(unittest.TestCase):
 
     def test_a_node_leaves_only_when_its_records_are_in_two_zones(self):
         cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
-        self.n1, _, n3, _ = cluster.nodes
+        self.n1, n2, n3, _ = cluster.nodes
         cluster.wait_for_format(20)
         self.ctl("cluster set-zone n4 z1 --yes --wait")
         self.n1.put_new({f"key{number}": "value" for number in range(20)})
         n3.kill()
         wait_until(lambda: [each["reachable"] for each in self.shown("members")].count(False) == 1, "n1 to miss n3")
         self.ctl("cluster leave n2 --yes")
-        wait_until(lambda: self.shown("leaving"), "n2 to give up its partitions")
+        wait_until(lambda: self.shown("leaving") and self.shown("leaving", n2), "n2 to give up its partitions")
+        self.assertIn("n2 is handing over data", self.ctl("transfers", code=None))
         for command in ("transfers", "status", "members", "doctor"):
             self.assertRegex(self.ctl(command, code=None), "n2 has given up its partitions.* may wait for n3")
-        self.assertIn("n2 is handing over data", self.ctl("transfers", code=None))
         n3.restart()
         self.ctl("cluster wait")
         self.assertEqual({each["name"] for each in self.shown("members")}, {"n1", "n3", "n4"})
