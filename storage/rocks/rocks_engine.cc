@@ -54,12 +54,6 @@ rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.siz
 // it is a sixth of the instructions of a write.
 void CountNothing() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
 
-class SilentLogger final : public rocksdb::Logger {
- public:
-  using rocksdb::Logger::Logv;
-  void Logv(const char* /*format*/, va_list /*arguments*/) override {}
-};
-
 }  // namespace
 
 // Hears from RocksDB's background threads.
@@ -187,8 +181,6 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& 
   }
   RocksOptions rocks = MakeRocksOptions(kMemoryLimitBytesMin);
   rocks.database.max_open_files = kOpenFilesToReadMax;
-  // Or RocksDB would begin a log of its own there.
-  rocks.database.info_log = std::make_shared<SilentLogger>();
   Result<std::unique_ptr<Families>> families = Families::Open(path, rocks, Families::Access::kRead);
   if (!families.has_value()) return cannot_read(families.error());
   return std::unique_ptr<RocksEngine>(

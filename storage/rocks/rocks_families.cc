@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "storage/rocks/rocks_warning_log.h"
 
 namespace eddy::storage {
 
@@ -74,6 +75,11 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
   if (!names.has_value()) return std::unexpected(names.error());
   const bool allows_patches = std::erase(*names, kPatchesFamily) > 0;
   rocksdb::DBOptions database = options.database;
+  if (access == Access::kWrite) {
+    database.info_log = std::make_shared<RocksWarningLog>(path);
+  } else {
+    database.info_log = std::make_shared<RocksSilentLog>();
+  }
   if (access == Access::kWrite) {
     // Made one after the other, so a crash in the first opening can leave some to be made.
     database.create_missing_column_families = true;

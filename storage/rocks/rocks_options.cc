@@ -112,10 +112,7 @@ rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSize
   options.enable_write_thread_adaptive_yield = false;
   options.max_background_jobs = 2;
 
-  // RocksDB's own log stays small, and counters that nobody reads are not kept.
-  options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
-  options.max_log_file_size = 4 * kMiB;
-  options.keep_log_file_num = 4;
+  // Counters that nobody reads are not kept.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   return options;

@@ -18,6 +18,7 @@ if(NOT EDDY_SANITIZE MATCHES thread)
           rocks/salvage/rocks_recovery_test.cc rocks/rocks_rot_test.cc rocks/wal/rocks_crc_test.cc
     rocks/durable_file_test.cc rocks/space/rocks_compactor_test.cc rocks/space/rocks_deletion_test.cc rocks/space/rocks_undo_test.cc
     rocks/wal/rocks_log_padding_test.cc rocks/wal/rocks_log_sizes_test.cc rocks/rocks_options_test.cc rocks/rocks_read_ahead_test.cc
+    rocks/rocks_warning_log_test.cc
           rocks/salvage/rocks_salvage_test.cc rocks/rocks_table_format_test.cc
           rocks/rocks_table_files_test.cc rocks/space/rocks_level_sizes_test.cc
     LINKS eddy_rocks_engine eddy_ring

@@ -25,6 +25,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "storage/rocks/rocks_families.h"
+#include "storage/rocks/rocks_warning_log.h"
 
 namespace eddy::storage {
 
@@ -137,6 +138,7 @@ class LogSizesFileSystem final : public rocksdb::FileSystemWrapper {
 // Opens only RocksDB's own, empty column family, so that corrupt tables and logs do not matter.
 Result<uint64_t> OldestNeededLog(const std::string& directory) {
   rocksdb::Options options;
+  options.info_log = std::make_shared<RocksSilentLog>();
   options.paranoid_checks = false;
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
   // Without a limit RocksDB first tries another kind of opening, for fully compacted databases.
