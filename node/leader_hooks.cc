@@ -11,6 +11,10 @@ bool IsFit(const OpContext& context, PeerIndex peer) {
   return context.router.leadership().FitnessOf(peer) == wire::Fitness::kFit;
 }
 
+bool IsFull(const OpContext& context, PeerIndex peer) {
+  return context.router.leadership().FitnessOf(peer) == wire::Fitness::kFull;
+}
+
 bool HasFailedStore(const OpContext& context, PeerIndex peer) {
   return context.router.leadership().HasFailedStore(peer);
 }

@@ -10,6 +10,7 @@ namespace eddy::node::leaders {
 
 // What the peer has announced about itself. Fit: it is ready, and has disk space.
 bool IsFit(const OpContext& context, PeerIndex peer);
+bool IsFull(const OpContext& context, PeerIndex peer);
 bool HasFailedStore(const OpContext& context, PeerIndex peer);
 bool HasPenaltyForSlowness(const OpContext& context, PeerIndex peer);
 

@@ -205,6 +205,13 @@ inline Error NothingWritten(Error cause) {
   return cause;
 }
 
+inline Error ReplicasAreFull() {
+  return NothingWritten({Code::kUnavailable,
+                         "the disks of too many of the key's replicas are full: delete keys, free "
+                         "some disk space, or add nodes",
+                         Reason::kDiskFull});
+}
+
 // What coordinating needs to know of a request, settled before the operation begins.
 struct Coordination {
   uint64_t op = 0;
@@ -224,6 +231,7 @@ struct Coordination {
   // Instead of that: it is linearizable by a replicated log (node/features/log/), and has plain
   // records.
   bool logged = false;
+  bool is_cache = false;  // a replica with a full disk evicts to store its writes
   bool shows_metadata = false;
   // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
   // record that has left the log, so the read need not include this replica.

@@ -113,6 +113,7 @@ Coordination RequestSteps::CoordinationOf(const OpContext& context, PlacedReques
       .epoch = node_.topology.epoch(),
       .one_order = bucket.votes_on_keys(),
       .logged = bucket.log,
+      .is_cache = bucket.is_cache(),
       // A restore compares what is stored with the backup, whatever the bucket shows.
       .shows_metadata = bucket.metadata || request.restore_run != 0,
       .done_below = request.done_below,

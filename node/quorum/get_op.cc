@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "model/record/forgotten_key.h"
+#include "node/leader_hooks.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
@@ -177,7 +178,9 @@ void GetOp::GiveUpWaiting(OpContext& context) {
 void GetOp::WrittenBack(size_t place, bool done, std::string held) {
   repair_.EndRepair(place, done && phase_ != Phase::kAnswered ? std::move(held) : std::string());
   // One that cannot be written to is not asked to hold the join again.
-  if (!done) Become(place, State::kFailed);
+  if (done) return;
+  Become(place, State::kFailed);
+  unrepaired_ |= PlaceBit(place);
 }
 
 PlaceMask GetOp::HoldersOfJoin() const {
@@ -526,11 +529,13 @@ void GetOp::RepairAllBehind(OpContext& context, bool wait) {
 void GetOp::Repair(OpContext& context, size_t place, bool wait) {
   context.counters.Add(Count::kReadRepairs);
   wire::WriteRequest write = repair_.BeginRepair(place, coordination_, wait);
+  write.uses_reserve = uses_reserve_ && wait;
   if (candidates_[place] == kSelf) {
     storage::StoreVerb verb{.id = write.op,
                             .key = std::move(write.key),
                             .durability = coordination_.durability,
-                            .action = storage::JoinVerb{std::move(write.record), write.overwrites}};
+                            .action = storage::JoinVerb{std::move(write.record), write.overwrites},
+                            .uses_reserve = write.uses_reserve};
     if (IsStandIn(place)) context.HintHere(OwnerBehind(), &verb);
     context.effects.verbs.push_back(std::move(verb));
     return;
@@ -538,6 +543,22 @@ void GetOp::Repair(OpContext& context, size_t place, bool wait) {
   write.budget = context.options.deadline_max;
   if (IsStandIn(place)) write.hint_for = context.peers.IdOf(OwnerBehind());
   context.Send(candidates_[place], std::move(write));
+}
+
+bool GetOp::RepairFromReserve(OpContext& context) {
+  if (!coordination_.logged || uses_reserve_) return false;
+  for (size_t place = 0; place < candidates_.size(); ++place) {
+    const PeerIndex peer = candidates_[place];
+    if ((unrepaired_ & PlaceBit(place)) == 0 || !context.peers.Reachable(peer) ||
+        !leaders::IsFull(context, peer)) {
+      continue;
+    }
+    uses_reserve_ = true;
+    phase_ = Phase::kWritingBack;
+    Become(place, State::kAnswered);
+    Repair(context, place, true);
+  }
+  return uses_reserve_;
 }
 
 bool GetOp::ServesAddition() const {
@@ -566,6 +587,7 @@ bool GetOp::AnswerIfOverloaded(OpContext& context) {
 bool GetOp::Progress(OpContext& context) {
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
+      if (RepairFromReserve(context)) return false;
       if (AnswerIfOverloaded(context)) return true;
       if (LowerToWriteQuorum()) return Progress(context);
       AnswerWith(context, TooFewReachable());
@@ -627,7 +649,7 @@ bool GetOp::Progress(OpContext& context) {
       // One of them may have failed since it answered: another one is asked in its place.
       if (Suffice(PlacesIn(State::kAnswered))) return false;
       phase_ = Phase::kReading;
-      if (AskEnough(context)) return false;
+      if (AskEnough(context) || RepairFromReserve(context)) return false;
       if (coordination_.one_order) return AskAgain(context);
       if (AnswerIfOverloaded(context)) return true;
       AnswerWith(context, Error{Code::kUnavailable,

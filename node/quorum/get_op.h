@@ -178,6 +178,10 @@ class GetOp {
   // Sends the join to every replica that answered and is behind; `wait`: the answer waits for them.
   void RepairAllBehind(OpContext& context, bool wait);
   void Repair(OpContext& context, size_t place, bool wait);
+  // The last resort of a read from a replicated log: asks the full replicas that have refused a
+  // repair to use their reserve. False: there are none. It is not for eventually consistent keys,
+  // because with w = 1 they could be written and then copied without limit.
+  bool RepairFromReserve(OpContext& context);
   // `held`: what the replica had before, if it was asked for that.
   void WrittenBack(size_t place, bool done, std::string held = {});
   bool Progress(OpContext& context);
@@ -227,7 +231,9 @@ class GetOp {
   std::optional<MonotonicTime> hedge_at_;
 
   bool met_overload_ = false;  // a replica has refused a read or a repair as overloaded
-  uint8_t full_quorum_ = 0;    // not 0: the r that was lowered
+  bool uses_reserve_ = false;
+  PlaceMask unrepaired_ = 0;  // they have answered, and their repair has failed
+  uint8_t full_quorum_ = 0;   // not 0: the r that was lowered
 
   // What this node read here, and said to the others that it holds.
   Digest said_;

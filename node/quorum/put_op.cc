@@ -55,6 +55,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
   if (auto* const put = std::get_if<Put>(&payload)) {
     context.counters.Add(Count::kPuts);
     shown_context_ = std::move(put->shown_context);
+    grows_ = true;
     if (!put->verb.seen) rounds_.Begin(put->verb.sibling.dot);
     return {.action = std::move(put->verb)};
   }
@@ -71,12 +72,14 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
     context.counters.Add(Count::kEdits);
     kind_ = Kind::kCommand;
     uses_reserve_ = edit->uses_reserve;
+    grows_ = edit->grows;
     return {.action = std::move(edit->verb)};
   }
   if (auto* const batch = std::get_if<Batch>(&payload)) {
     context.counters.Add(Count::kEdits, batch->edits->size());
     kind_ = Kind::kCommand;
     uses_reserve_ = batch->uses_reserve;
+    grows_ = batch->grows;
     batch_ = std::move(batch->edits);
     notes_.SetReceipts(std::move(batch->receipts));
     return {};
@@ -110,6 +113,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
 bool PutOp::Begin(OpContext& context, Payload&& payload) {
   storage::StoreVerb verb = Unpack(context, std::move(payload));
   if (!CanSuffice(context)) return NotDone(context, TooFewReachable(context));
+  if (grows_ && LacksRoom(context, verb)) return NotDone(context, ReplicasAreFull());
   if (placement().w_zones > 1 &&
       !SecondZone::CanReach(context.peers, placement(), fallback_nodes())) {
     return NotDone(context, {Code::kUnavailable,
@@ -150,6 +154,23 @@ bool PutOp::CanSuffice(const OpContext& context) const {
   if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
   stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, FallbacksLeft(context));
   return Suffices(owners, stand_ins);
+}
+
+bool PutOp::LacksRoom(const OpContext& context, const storage::StoreVerb& verb) const {
+  if (coordination_.linearizable() || coordination_.is_cache) return false;
+  const auto has_room = [&](PeerIndex peer) {
+    return peer == kSelf || (context.peers.Reachable(peer) && !leaders::IsFull(context, peer));
+  };
+  if (std::ranges::all_of(placement().replicas, has_room)) return false;
+  PlaceMask owners = 0;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if (has_room(placement().replicas[place])) owners |= PlaceBit(place);
+  }
+  const auto others = std::ranges::count_if(
+      fallback_nodes(), [&](PeerIndex peer) { return peer != kSelf && has_room(peer); });
+  PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
+  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, static_cast<size_t>(others));
+  return !Suffices(owners, stand_ins) && (batch_ || storage::NeedsRoom(verb));
 }
 
 Error PutOp::TooFewReachable(const OpContext& context) const {

@@ -71,12 +71,14 @@ class PutOp {
   struct Edit {
     storage::EditVerb verb;
     bool uses_reserve = false;  // as in storage::StoreVerb, at every replica
+    bool grows = false;         // its command may add data
   };
   // Edits of several records of one hash slot, which every replica stores whole or not at all.
   struct Batch {
     std::unique_ptr<BatchWrite> edits;
     bool uses_reserve = false;
     std::string receipts;  // of the commands whose result it is (node/features/leaders/receipts.h)
+    bool grows = false;
   };
   // An encoded record, to be joined with what every owner holds.
   struct Restore {
@@ -150,6 +152,9 @@ class PutOp {
   PlaceMask ReachableOwners(const OpContext& context) const;
   // Whether the places that can be reached are enough, if all of them did their part.
   bool CanSuffice(const OpContext& context) const;
+  // Whether too few of them have disk space for an eventually consistent write. Storing it here
+  // alone would make the key unreadable, because no read could repair the others.
+  bool LacksRoom(const OpContext& context, const storage::StoreVerb& verb) const;
 
   // Keeps what is needed of the payload, and returns the verb for this node's store.
   storage::StoreVerb Unpack(OpContext& context, Payload&& payload);
@@ -206,6 +211,7 @@ class PutOp {
   std::string shown_context_;  // or what its command answers
   Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
+  bool grows_ = false;    // a full disk refuses it
   lattice::Dot retried_;  // the dot of the earlier try
   OverwriteRounds rounds_;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round

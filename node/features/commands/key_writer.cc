@@ -40,13 +40,6 @@ bool DeletesStringWithoutPrimary(const RecordChange& change) {
   return before && types::WinningString(*before) != nullptr;
 }
 
-Error ReplicasAreFull() {
-  return NothingWritten({Code::kUnavailable,
-                         "the disks of too many of the key's replicas are full: delete keys, free "
-                         "some disk space, or add nodes",
-                         Reason::kDiskFull});
-}
-
 }  // namespace
 
 bool KeyWriter::VoteLacksRoom(const OpContext& context, const Coordination& coordination) const {
@@ -82,7 +75,7 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
                             {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
   operations.BeginWrite(
       context, std::move(coordination),
-      PutOp::Edit{*std::move(verb), (node_.no_room || lacks_room) && !edit.grows});
+      PutOp::Edit{*std::move(verb), (node_.no_room || lacks_room) && !edit.grows, edit.grows});
 }
 
 void KeyWriter::Store(OpContext& context, Coordination coordination,
@@ -121,9 +114,9 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
     if (!coordination.one_order) AppendReceipt(&receipts, command, reply);
   }
   coordination.op = operations.NextId();
-  operations.BeginWrite(
-      context, std::move(coordination),
-      PutOp::Batch{std::move(batch), (node_.no_room || lacks_room) && !grows, std::move(receipts)});
+  operations.BeginWrite(context, std::move(coordination),
+                        PutOp::Batch{std::move(batch), (node_.no_room || lacks_room) && !grows,
+                                     std::move(receipts), grows});
 }
 
 void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedCommand words,
