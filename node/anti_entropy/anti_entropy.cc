@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "node/leader_hooks.h"
+
 namespace eddy::node {
 
 namespace {
@@ -398,7 +400,7 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
     } else if (task.far && !IsNeeded(task) && ring::HasRegion(paused_, *task.far)) {
       Postpone(index, now + kPause * 8);
     } else if ((awaits_hints_ && MayWait(task)) || AwaitsFence(task, now) ||
-               (task.source && now < fills_resume_at_) ||
+               (task.source && now < fills_resume_at_ && leaders::IsFull(context, kSelf)) ||
                (!task.source && IsMended(task) && AwaitsOwnHints(context, task.peer))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
     } else if (IsBeingFilled(task) || AwaitsRelay(context, task) || AwaitsCatchUp(task) ||

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/anti_entropy/syncing.h"
+#include "node/leader_hooks.h"
 #include "storage/records/key.h"
 
 namespace eddy::node {
@@ -115,7 +116,7 @@ void SyncPage::TakeMissing(OpContext& context, wire::SegmentRow* row, Findings* 
 Progress SyncPage::OnStore(OpContext& context, storage::StoreResult result) {
   if (step_ == Step::kScanning) return Compare(context, std::move(result));
   failed_ = failed_ || !result.record;
-  has_met_full_disk_ |= !result.record && result.record.error().reason == Reason::kDiskFull;
+  has_met_full_disk_ |= !result.record && leaders::IsFull(context, kSelf);
   if (--left_ > 0) return Progress::kUnderWay;
   return failed_ ? Progress::kFailed : Progress::kDone;
 }

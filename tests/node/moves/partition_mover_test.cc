@@ -11,6 +11,7 @@
 #include "model/record/seen.h"
 #include "node/background/parcel.h"
 #include "ring/planner.h"
+#include "storage/trees/hash_tree.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -126,6 +127,46 @@ TEST_F(NewReplicaTest, ComparesAgainAfterAFailedWrite) {
   AnswerThatTreesAreEqual();
   Run();
   EXPECT_EQ(told_.copied.size(), layouts().newest().partition_count());
+}
+
+TEST_F(NewReplicaTest, StopsFetchingWhileItsDiskIsFull) {
+  const ring::Token token = ring::TokenOf("b", "k");
+  const uint32_t partition = layouts().newest().PartitionOf(token).value;
+  const size_t leaf = storage::LeafOf(token.value, layouts().newest().partition_bits());
+  const wire::SegmentRow row{.key = RecordKeyOf("k"),
+                             .digest = {1, 1},
+                             .record = storage::EncodeRecord(RecordOf(2, 1, "v"))};
+  // The others have one record. Returns how often they were asked for it.
+  const auto serve = [&](int seconds) {
+    int pages = 0;
+    for (int tick = 0; tick < 100 * seconds; ++tick) {
+      for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3), Bench::Peer(4)}) {
+        for (const auto& asked : bench_->Sent<wire::TreeRequest>(peer)) {
+          const bool same = asked.partition != partition;
+          std::vector<Digest> hashes(wire::kTreeFan);
+          hashes[asked.inner ? leaf % wire::kTreeFan : leaf / wire::kTreeFan] = row.digest;
+          bench_->Receive(
+              peer, wire::TreeReply{.op = asked.op, .known = true, .same = same, .hashes = hashes});
+        }
+        for (const auto& asked : bench_->Sent<wire::SegmentRequest>(peer)) {
+          bench_->Receive(peer, wire::SegmentReply{.op = asked.op, .rows = {row}});
+          ++pages;
+        }
+      }
+      bench_->Advance(std::chrono::milliseconds(10));
+      bench_->Sync();
+    }
+    return pages;
+  };
+
+  bench_->node().NoRoom(true);
+  bench_->store().RefuseNewValues(Error{Code::kUnavailable, "the disk is full"});
+  EXPECT_GT(serve(2), 0);
+  EXPECT_EQ(serve(5), 0);
+  bench_->node().NoRoom(false);
+  bench_->store().RefuseNewValues(std::nullopt);
+  EXPECT_GT(serve(2), 0);
+  EXPECT_EQ(bench_->Stored(row.key), RecordOf(2, 1, "v"));
 }
 
 TEST_F(NewReplicaTest, ASessionFindsWhatOnlyTheFormerReplicaHas) {
