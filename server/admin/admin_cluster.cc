@@ -84,6 +84,14 @@ ring::LayoutProgress ShownProgress(const ring::LayoutHistory& layouts,
           .reading = reading};
 }
 
+Json NamesOfFull(const ring::Layout& layout, const node::Node& node) {
+  Json names = Json::array();
+  for (const ring::Member& member : layout.members()) {
+    if (node.IsFull(member.id)) names.push_back(member.name);
+  }
+  return names;
+}
+
 // As insight::DescribeMoves reads it, with its sentences.
 Json ShowMoves(const ring::Layout& newest, const node::Node& node,
                const std::optional<node::NodeMoves>& moves) {
@@ -102,10 +110,7 @@ Json ShowMoves(const ring::Layout& newest, const node::Node& node,
                                    {"copying", names(each.copying)},
                                    {"absent", names(each.absent)}});
   }
-  shown["full"] = Json::array();
-  for (const ring::Member& member : newest.members()) {
-    if (node.IsFull(member.id)) shown["full"].push_back(member.name);
-  }
+  shown["full"] = NamesOfFull(newest, node);
   shown["summary"] = insight::DescribeMoves(shown);
   return shown;
 }
@@ -218,6 +223,8 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (answer["member"] == false) return answer;
   answer["waiting"] = cluster.waiting().Describe(newest);
   answer["cancelled"] = IsNewestLayoutCancellation(cluster);
+  answer["can_cancel"] = cluster.PlanCancel().has_value();
+  answer["full"] = NamesOfFull(newest, node);
   ShowAcceptedOrders(cluster, &answer);
   for (const LayoutChange& change : cluster.StagedWith({})) {
     answer["staged"].push_back(Describe(newest, change));
@@ -271,6 +278,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
               {"partition_bytes", partition_bytes},
               {"partitions_to_hand_over", report.partitions_to_hand_over},
               {"handed_over", node.handed_over()},
+              {"full", NamesOfFull(layouts->newest(), node)},
               {"holds_data_of_others", MayHoldDataOfOthers(*layouts, node)},
               {"bytes_per_second", report.background_bytes_per_second},
               {"background_percent", node.background_percent()}};

@@ -164,8 +164,11 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
     // Who is being filled looks through what it holds only afterwards.
     if (!is_filling && !said.at("handed_over").get<bool>() &&
         said.value("holds_data_of_others", true)) {
-      merged["handing_over"].push_back(
-          {{"node", name}, {"partitions", said.at("partitions_to_hand_over")}});
+      auto full = said.value("full", std::set<std::string>());
+      full.erase(name);
+      merged["handing_over"].push_back({{"node", name},
+                                        {"partitions", said.at("partitions_to_hand_over")},
+                                        {"full_receivers", full}});
     }
   }
   merged["leaving"] = leaving;
@@ -237,6 +240,8 @@ std::vector<std::string> DescribeTransfers(const Json& transfers) {
     lines.push_back(
         fmt::format("{} is handing over data that it no longer owns: {} partition{} left to scan",
                     giver.at("node").get<std::string>(), partitions, partitions == 1 ? "" : "s"));
+    if (const auto full = giver.value("full_receivers", std::vector<std::string>()); !full.empty())
+      lines.back() += fmt::format(", which may wait for disk space on {}", Listed(full));
   }
   for (const Json& leaver : transfers.value("leaving", Json::array())) {
     lines.push_back(leaver.get<std::string>());

@@ -38,6 +38,10 @@ std::string SayMachines(const ring::Layout& layout, const std::set<NodeId>& ids)
   return names.empty() ? "" : Listed(std::vector(names.begin(), names.end()));
 }
 
+insight::BucketRules RulesOf(const ring::LayoutHistory& layouts, const node::BucketTable& buckets) {
+  return *BucketRulesOf(&layouts, layouts.ReadBySome(), buckets, BucketNaming::kShown);
+}
+
 }  // namespace
 
 MemberFaults MemberFaults::Of(const cluster::Cluster& cluster, const node::Node& node,
@@ -121,27 +125,32 @@ bool ChangeJudge::IsWorse(const insight::BucketRules& rules,
   return false;
 }
 
+ring::LayoutHistory ChangeJudge::LayoutsBeforeChange() const {
+  // Without a table, a change begins only when the newest layout is the only one.
+  return cluster_.MovesByPartition() ? layouts_ : ring::LayoutHistory(newest_);
+}
+
+std::optional<insight::BucketRules> ChangeJudge::RulesDuringMove(
+    const ring::Layout& next, const node::BucketTable& buckets) const {
+  ring::LayoutHistory both = LayoutsBeforeChange();
+  if (cluster_.MovesByPartition() ? both.Add(ring::Target{.layout = next}) : both.Add(next))
+    return RulesOf(both, buckets);
+  return std::nullopt;
+}
+
 std::optional<insight::BucketRules> ChangeJudge::FindOutage(
     const ring::Layout& next, const node::BucketTable& buckets) const {
   const insight::BucketRules now = BucketRulesIn(newest_, buckets_);
-  // Without a table, a change begins only when the newest layout is the only one.
-  const bool by_partition = cluster_.MovesByPartition();
-  const ring::LayoutHistory before = by_partition ? layouts_ : ring::LayoutHistory(newest_);
-  const auto rules_of = [](const ring::LayoutHistory& layouts, const node::BucketTable& table) {
-    return *BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
-  };
-  if (ring::LayoutHistory both = before;
-      by_partition ? both.Add(ring::Target{.layout = next}) : both.Add(next)) {
-    insight::BucketRules during = rules_of(both, buckets);
-    if (IsWorse(during, rules_of(before, buckets_))) return during;
+  if (auto during = RulesDuringMove(next, buckets);
+      during && IsWorse(*during, RulesOf(LayoutsBeforeChange(), buckets_))) {
+    return during;
   }
   insight::BucketRules after = BucketRulesIn(next, buckets);
   return IsWorse(after, now) ? std::optional(std::move(after)) : std::nullopt;
 }
 
 bool ChangeJudge::OlderLayoutsStopService() const {
-  return IsWorse(*BucketRulesOf(&layouts_, layouts_.ReadBySome(), buckets_, BucketNaming::kShown),
-                 BucketRulesIn(newest_, buckets_));
+  return IsWorse(RulesOf(layouts_, buckets_), BucketRulesIn(newest_, buckets_));
 }
 
 insight::Health ChangeJudge::VerdictBy(const insight::BucketRules& rules) const {
@@ -174,19 +183,26 @@ std::optional<insight::Health> ChangeJudge::VerdictOf(std::span<const LayoutChan
   const auto plan = cluster_.PlanOnly(made);
   if (!plan) return std::nullopt;
   node::BucketTable buckets = buckets_;
-  if (auto losses = LossesWith(plan->layout)) {
-    buckets.SetLost(*std::move(losses));
-  } else if (const auto outage = FindOutage(plan->layout, buckets)) {
-    return VerdictBy(*outage);
-  }
+  auto losses = LossesWith(plan->layout);
+  if (!losses) return VerdictOfLayout(plan->layout, buckets);
+  buckets.SetLost(*std::move(losses));
   return VerdictBy(BucketRulesIn(plan->layout, buckets));
+}
+
+insight::Health ChangeJudge::VerdictOfLayout(const ring::Layout& next,
+                                             const node::BucketTable& buckets) const {
+  std::optional<insight::BucketRules> rules = FindOutage(next, buckets);
+  // The move cannot end while a member that leaves is down.
+  const auto holds_up = [&](const ring::Member& each) { return each.leaving && !Answers(each.id); };
+  if (!rules && std::ranges::any_of(next.members(), holds_up))
+    rules = RulesDuringMove(next, buckets);
+  return VerdictBy(rules ? *rules : BucketRulesIn(next, buckets));
 }
 
 std::optional<insight::Health> ChangeJudge::VerdictOfMove(const node::BucketTable& buckets) const {
   const auto plan = cluster_.PlanOnly({});
   if (!plan) return std::nullopt;
-  const auto outage = FindOutage(plan->layout, buckets);
-  return VerdictBy(outage ? *outage : BucketRulesIn(plan->layout, buckets));
+  return VerdictOfLayout(plan->layout, buckets);
 }
 
 // --- Obstacles

@@ -44,7 +44,8 @@ class ChangeJudge {
   // Which of these changes may begin now, and for what the others wait. A member that answers
   // hands over its data, even if its removal is forced.
   cluster::Permission Judge(std::span<const ring::LayoutChange> changes) const;
-  // The verdict while the data moves if service would stop then, and otherwise the one afterwards.
+  // The verdict while the data moves if service would stop then or a member that leaves is down,
+  // and otherwise the one afterwards.
   std::optional<insight::Health> VerdictOf(std::span<const ring::LayoutChange> changes) const;
 
   // The same for a change of n or regions, whose `buckets` count from the next layout on. The
@@ -56,10 +57,15 @@ class ChangeJudge {
   bool HasMajorityIn(const ring::Layout& layout) const;
   std::vector<insight::NodeView> ViewsOf(const ring::Layout& layout) const;
   bool IsWorse(const insight::BucketRules& rules, const insight::BucketRules& before) const;
+  ring::LayoutHistory LayoutsBeforeChange() const;
+  // nullopt: that layout cannot be added now.
+  std::optional<insight::BucketRules> RulesDuringMove(const ring::Layout& next,
+                                                      const node::BucketTable& buckets) const;
   // The rules under which requests would fail that succeed now; nullopt: there are none.
   std::optional<insight::BucketRules> FindOutage(const ring::Layout& next,
                                                  const node::BucketTable& buckets) const;
   insight::Health VerdictBy(const insight::BucketRules& rules) const;
+  insight::Health VerdictOfLayout(const ring::Layout& next, const node::BucketTable& buckets) const;
   std::optional<ring::BucketLosses> LossesWith(const ring::Layout& next) const;
   // Such as "n3 to come back and disk space on n1".
   std::string SayRepairs() const;

@@ -267,6 +267,19 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   }
 }
 
+Advice AdviceForMove(const std::vector<NodeFacts>& nodes) {
+  const Command members("eddyctl members");
+  const Command wait("eddyctl cluster wait");
+  const auto refuses_to_cancel = [](const NodeFacts& node) {
+    return node.cluster && !node.cluster->value("can_cancel", true);
+  };
+  if (std::ranges::any_of(nodes, refuses_to_cancel)) {
+    return {"'{}' shows what it waits for; '{}' waits until it is done", members, wait};
+  }
+  return {"'{}' shows what it waits for; '{}' waits until it is done; '{}' takes the change back",
+          members, wait, Command("eddyctl cluster cancel")};
+}
+
 void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
   std::set<uint64_t> reading;
   std::set<uint64_t> newest;
@@ -292,9 +305,7 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
         fmt::format(
             "rebalancing is in progress: data is moving to layout {}, and some reads use layout {}",
             *newest.rbegin(), fmt::join(reading, " and ")),
-        {"'{}' shows what it waits for; '{}' waits until it is done; '{}' takes the change back",
-         Command("eddyctl members"), Command("eddyctl cluster wait"),
-         Command("eddyctl cluster cancel")});
+        AdviceForMove(diagnosis->nodes()));
   }
   if (partitions > 0 && partitions < kPartitionsPerMemberMin * members) {
     diagnosis->Warning(

@@ -46,6 +46,17 @@ std::set<std::string> NamesOfDown(const std::vector<NodeView>& views) {
   return names;
 }
 
+bool DelaysPartitions(const std::vector<NodeFacts>& nodes, const std::string& name) {
+  const auto awaits_it = [&](const auto& partition) {
+    return partition.value("absent", std::set<std::string>()).contains(name);
+  };
+  return std::ranges::any_of(nodes, [&](const NodeFacts& node) {
+    if (!node.cluster || !node.cluster->contains("moves")) return false;
+    const auto& moves = node.cluster->at("moves");
+    return moves.contains("partitions") && std::ranges::any_of(moves.at("partitions"), awaits_it);
+  });
+}
+
 bool AcknowledgesOneCopy(const BucketRules& rules) {
   return std::ranges::any_of(rules.classes, [&](const BucketClass& buckets) {
     return std::ranges::any_of(buckets.groups[rules.reading], [](const ReplicaGroup& group) {
@@ -102,6 +113,14 @@ Advice AdviseOnOutage(const NodeView& down, bool has_namesake, const std::vector
     return {"{}; only if it is permanently lost, let the new node take over: {}", restart,
             std::vector{Command("eddyctl cluster replace {0} {0} --force", down.member.name),
                         Command("eddyctl cluster commit")}};
+  }
+  if (DelaysPartitions(nodes, down.member.name) && all_down.contains(machine)) {
+    return {
+        "moving partitions wait for it: {}; if its disk is lost, start a replacement with an empty "
+        "data directory and --replace {}, or remove it: {}",
+        restart, ShellQuoted(machine),
+        std::vector{Command("eddyctl cluster leave {} --force", machine),
+                    Command("eddyctl cluster commit")}};
   }
   return {
       "{}; if its disk is lost, start a replacement with an empty data directory and --replace {}",

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import time
 import unittest
 
@@ -301,6 +302,69 @@ class DiskFullTest(unittest.TestCase):
                 self.assertEqual(sorted(client.ask("KEYS", "*")), [b"lasting", b"more"])
 
 
+def fill(*nodes):
+    """Requires --enable-fault-injection."""
+    for node in nodes:
+        node.admin("fault.set", rules=[], disk_full=True)
+    harness.wait_until(lambda: all(node.counter("now_out_of_room") for node in nodes), "full disks")
+
+
+class FullReplicasTest(unittest.TestCase):
+    def start(self, **environment):
+        self.cluster = self.enterContext(harness.Cluster(3, ("--enable-fault-injection",), environment=environment))
+        self.client = self.enterContext(self.cluster.nodes[0].resp())
+        return self.cluster.nodes
+
+    def test_a_write_that_only_one_replica_can_store_leaves_its_key_readable(self):
+        n1, n2, n3 = self.start()
+        self.client.ask("MSET", "{k}text", "old", "{k}other", "old")
+        self.client.ask("SADD", "large", *map(str, range(2000)))
+        n1.put_new({"plain": "old"}, "W", 3)
+        self.assertEqual(n1.ctl("repair", "--all", "--wait").returncode, harness.OK)
+        fill(n2, n3)
+        harness.wait_until(lambda: all(len(node.admin("cluster.show")["full"]) == 2 for node in (n1, n2, n3)), "all to hear of it")
+        for command in (("SET", "{k}text", "new"), ("MSET", "{k}text", "new", "{k}other", "new"), ("APPEND", "{k}text", "new"),
+                        ("SADD", "large", "new"), ("EDDY.PUT", "default", "plain", "new"),
+                        ("EVAL", "return redis.call('SET', KEYS[1], 'new')", "1", "{k}text")):
+            for node in (n1, n2):
+                with self.subTest(command[0], node=node.name), node.resp() as client:
+                    self.assertRaisesRegex(harness.RespError, "^CLUSTERDOWN .*nothing written.*disk", client.ask, *command)
+        self.assertEqual(self.client.ask("MGET", "{k}text", "{k}other"), [b"old", b"old"])
+        n2.assert_holds({"plain": "old"}, "R", 3)
+        n2.put_new({"once": "value"}, "W", 1)
+        self.assertEqual(self.client.ask("SREM", "large", "1", "new"), 1)
+        self.assertEqual(self.client.ask("DEL", "{k}text", "{k}other"), 2)
+
+    def test_a_database_with_a_log_is_readable_from_a_full_replica_that_lags(self):
+        n1, n2, n3 = self.start(EDDY_BOOTSTRAP_DATABASES="linearizable")
+        self.client.ask("SELECT", 1)
+        fill(n3)
+        keys = [f"key{number}" for number in range(300)]
+        for key in keys:
+            self.client.ask("SET", key, key * 200)
+        n2.kill()
+        harness.wait_until(lambda: not all(each["reachable"] for each in n1.admin("cluster.show")["members"]), "n1 to miss n2")
+        for key in keys:
+            self.assertEqual(self.client.ask("GET", key), key.encode() * 200)
+
+    def test_the_tools_name_a_full_disk_that_a_handover_waits_for(self):
+        n1, _, n3 = self.start(EDDY_PARTITIONS="16")
+        self.cluster.wait_for_format(20)
+        fill(n3)
+        n1.put_new({f"key{number}": "value" for number in range(100)})
+        n4 = self.cluster.add()
+        n4.flags = ("--host", n4.address, "--zone", "z2")
+        n4.start()
+        n4.wait_ready()
+        harness.wait_until(lambda: n1.admin("cluster.show")["versions"] == [2], "the partitions to switch")
+        harness.wait_until(lambda: re.search(rb"n2 is handing over .* wait for disk space on n3", n1.ctl("transfers").stdout), "the reason")
+        wait = ["timeout", str(SECONDS), harness.EDDYCTL, "cluster", "--node", n1.address, "wait"]
+        with subprocess.Popen(wait, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as waiting:
+            self.assertIn(b"Waiting for disk space on n3. Free some.", waiting.stderr.readline())
+            n3.admin("fault.set", rules=[], disk_full=False)
+            self.assertEqual(waiting.wait(), harness.OK)
+
+
 class LinearizableTest(unittest.TestCase):
     """A read of a linearizable key needs a majority that stores the same value, so it may have to write."""
 
@@ -311,24 +375,19 @@ class LinearizableTest(unittest.TestCase):
             harness.wait_until(lambda node=node: b"linearizable" in node.ctl("bucket", "list").stdout, "the bucket to be known")
         self.client = self.enterContext(self.nodes[0].resp())
 
-    def fill(self, *nodes):
-        for node in nodes:
-            node.admin("fault.set", rules=[], disk_full=True)
-        harness.wait_until(lambda: all(node.counter("now_out_of_room") for node in nodes), "full disks")
-
     def test_a_key_that_a_full_replica_has_missed_is_readable_when_another_replica_dies(self):
-        self.fill(self.nodes[2])
+        fill(self.nodes[2])
         for key in ("a", "b"):
             self.client.ask("SET", key, "value")
         self.nodes[1].kill()
         self.assertEqual(self.client.ask("GET", "a"), b"value")
-        self.fill(self.nodes[0])
+        fill(self.nodes[0])
         self.assertEqual(self.client.ask("GET", "b"), b"value")
 
     def test_a_leader_with_space_refuses_what_the_other_replicas_cannot_store(self):
         self.client.ask("MSET", "text", "old", "other", "old")
         self.client.ask("SADD", "large", *map(str, range(2000)))
-        self.fill(*self.nodes[1:])
+        fill(*self.nodes[1:])
         harness.wait_until(lambda: not succeeds(self.nodes[0], "SET", "probe", "value"), "a refusal")
         for command in (("SET", "text", "new"), ("MSET", "text", "new", "other", "new"), ("SADD", "large", "new"),
                         ("EVAL", "return redis.call('SET', KEYS[1], 'new')", "1", "text")):

@@ -207,6 +207,17 @@ class DeadMemberTest(unittest.TestCase):
                 self.assertIn("is not in effect", waited.result())
         self.assertEqual([each["leaving"] for each in self.shown("members")], [False] * 4)
 
+    def test_no_plan_is_safe_while_it_is_leaving_and_doctor_proposes_its_removal(self):
+        self.assertIn("Verdict with this change: DEGRADED", self.ctl("cluster leave n4 --yes"))
+        wait_until(lambda: "for n4, which does not answer" in self.ctl("members", code=None), "the change to wait")
+        self.assertIn("Verdict with this change: DEGRADED", self.ctl("cluster set-weight n1 30 --plan"))
+        advice = self.ctl("doctor", code=None)
+        self.assertRegex(advice, r"partitions wait for it.* remove it: eddyctl .*cluster leave n4 --force && eddyctl .*cluster commit")
+        self.ctl("cluster leave n4 --force")
+        self.assertIn("Verdict with this change: SAFE", self.ctl("cluster plan"))
+        self.ctl("cluster commit --yes --wait")
+        self.assertEqual(len(self.shown("members")), 3)
+
     def test_the_tools_work_while_partitions_are_in_layouts_with_different_zones(self):
         self.ctl("cluster set-zone n2 z1 --yes")
         wait_until(lambda: (self.shown("moves") or {}).get("switched"), "some partitions to switch")

@@ -32,7 +32,8 @@ struct Moving {
   std::set<std::string> awaited;
   std::set<std::string> unreachable;  // see NamesOfUnreachable
   std::set<std::string> full;         // awaited members without disk space
-  bool keeps_surplus = false;         // of a cancelled change, until those are back
+  bool can_cancel = true;
+  bool keeps_surplus = false;  // of a cancelled change, until those are back
 };
 
 // As membership commands name them: whole machines, or else single cores.
@@ -68,6 +69,15 @@ void NoteAwaitedMembers(const Json& moves, Moving* moving) {
       return ring::MachineOf(awaited) == ring::MachineOf(name);
     });
   });
+}
+
+// A member keeps each record that it hands over until all new replicas have stored it.
+void NoteFullReceivers(const Json& giver, Moving* moving) {
+  const auto full = giver.value("full", std::set<std::string>());
+  for (const Json& member : giver.at("members")) {
+    const auto name = member.at("name").get<std::string>();
+    if (full.contains(name) && member.at("id") != giver.at("id")) moving->full.insert(name);
+  }
 }
 
 // How far a member's layouts have come.
@@ -116,7 +126,10 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
     moving.filled += answer.at("filled").get<uint64_t>();
     moving.settled = moving.settled && answer.at("versions").size() == 1 &&
                      answer.at("versions").back().get<uint64_t>() == moving.version;
-    is_handed_over = is_handed_over && answer.at("handed_over").get<bool>();
+    if (!answer.at("handed_over").get<bool>()) {
+      is_handed_over = false;
+      if (answer.at("versions").size() == 1) NoteFullReceivers(answer, &moving);
+    }
     is_cancelled = is_cancelled || answer.value("cancelled", false);
   }
   moving.unreachable = NamesOfUnreachable(newest->at("members"));
@@ -124,6 +137,7 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   // is complete without that, because the former replicas have never stopped taking the writes.
   moving.keeps_surplus = !is_handed_over && is_cancelled && !moving.unreachable.empty();
   moving.settled = moving.settled && (is_handed_over || moving.keeps_surplus);
+  moving.can_cancel = newest->value("can_cancel", true);
   const Json moves = newest->value("moves", Json());
   if (!moves.is_null()) NoteAwaitedMembers(moves, &moving);
   for (const Json& member : newest->at("members")) {
@@ -158,8 +172,8 @@ void NoteObstacles(const Output& output, const Moving& moving, std::map<std::str
   }
   for (const std::string& name : moving.full) {
     if (++(*looks)[name + " is full"] != kLooksMissed) continue;
-    output.Note(fmt::format(
-        "Waiting for disk space on {}. Free some, or run 'eddyctl cluster cancel'.", name));
+    output.Note(fmt::format("Waiting for disk space on {}. Free some{}.", name,
+                            moving.can_cancel ? ", or run 'eddyctl cluster cancel'" : ""));
   }
 }
 

@@ -441,6 +441,20 @@ TEST(Doctor, SeesTwoVersions) {
   EXPECT_THAT(Complaints(nodes, "versions"), HasSubstr("this is eddyctl 1.2"));
 }
 
+TEST(Doctor, ProposesToCancelOnlyWhatCanBeCancelled) {
+  auto nodes = GoodNodes();
+  for (NodeFacts& node : nodes) node.view.status->layout_newest = 5;
+  const auto last_command = [&] {
+    for (const Finding& finding : Diagnose(nodes, "1.2")) {
+      if (finding.text.starts_with("rebalancing")) return finding.commands.back();
+    }
+    return std::string();
+  };
+  EXPECT_EQ(last_command(), "eddyctl cluster cancel");
+  (*nodes[1].cluster)["can_cancel"] = false;
+  EXPECT_EQ(last_command(), "eddyctl cluster wait");
+}
+
 TEST(Doctor, SeesALayoutThatMovesAndMembersThatFailTogether) {
   auto nodes = GoodNodes();
   for (NodeFacts& node : nodes) node.view.status->layout_newest = 5;
