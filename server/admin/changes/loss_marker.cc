@@ -57,7 +57,8 @@ std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
   const ring::LayoutHistory& layouts = *cluster.layouts();
   std::vector<insight::LostZone> notes = LostZonesOf(cluster.settings());
   bool has_news = false;
-  for (const auto& [name, version] : ZonesWithLostQuorum(layouts, table)) {
+  for (const auto& [name, version] :
+       ZonesWithLostQuorum(layouts, table, cluster.missed_removals())) {
     // Members that are given up one after the other share a note.
     const auto noted = std::ranges::find_if(notes, [&](const insight::LostZone& note) {
       return note.zone == name && note.layout > layouts.oldest().version();
@@ -89,8 +90,8 @@ bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& 
   if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
-    const auto lost =
-        WithNewLosses(*layouts, table, LostBucketsOf(settings), cluster->common_format());
+    const auto lost = WithNewLosses(*layouts, table, LostBucketsOf(settings),
+                                    cluster->common_format(), cluster->missed_removals());
     missing_ = lost ? ChangeOfLostBuckets(settings, *lost) : NoteOfZones(now.wall, table, *cluster);
   }
   if (missing_) {

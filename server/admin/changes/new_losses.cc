@@ -120,9 +120,9 @@ std::vector<ring::MemberIndex> SloppyWritersOf(const ring::LayoutHistory& layout
 }
 
 // Every acknowledged write has a quorum in `layout`.
-LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
-                        const insight::BucketClass& buckets, const insight::ReplicaGroup& group,
-                        ring::PartitionId partition) {
+LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::MissedRemovals& missed,
+                        const ring::Layout& layout, const insight::BucketClass& buckets,
+                        const insight::ReplicaGroup& group, ring::PartitionId partition) {
   std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
   const size_t primaries = writers.size();
   if (buckets.sloppy)
@@ -134,6 +134,7 @@ LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& 
   size_t removed = 0;
   size_t removed_primaries = 0;
   uint64_t lost_in = 0;
+  std::set<NodeId> earlier;
   for (size_t i = 0; i < writers.size(); ++i) {
     const ring::Member& member = layout.member(writers[i]);
     if (i < primaries) machines.insert(ring::MachineOf(member.name));
@@ -145,6 +146,14 @@ LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& 
     if (i < primaries) ++removed_primaries;
     removed_machines.insert(ring::MachineOf(member.name));
     lost_in = std::max(lost_in, removed_in);
+    if (!buckets.sloppy) continue;
+    for (const ring::Member& other : missed.Of(member.id)) {
+      if (layout.Find(other.id) != nullptr || !earlier.insert(other.id).second) continue;
+      ++removed;
+      zones.insert(other.zone);
+      removed_zones.insert(other.zone);
+      removed_machines.insert(ring::MachineOf(other.name));
+    }
   }
   const insight::QuorumRule& quorum = group.quorums.back();
   const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
@@ -291,7 +300,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
                                             const insight::BucketRules& rules,
                                             const std::string& name,
                                             const insight::LostBuckets& recorded,
-                                            uint32_t common_format) {
+                                            uint32_t common_format,
+                                            const ring::MissedRemovals& missed) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
     const std::string regions = RegionsLostSince(recorded.layout, layouts, table, name);
@@ -312,7 +322,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
     const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
     const bool is_gone = replicas.LostIn(partition) > recorded.layout;
     const auto has_lost_quorum = [&](const GroupInLayout& each) {
-      const LostQuorum lost = QuorumLostIn(layouts, *each.layout, buckets, *each.group, partition);
+      const LostQuorum lost =
+          QuorumLostIn(layouts, missed, *each.layout, buckets, *each.group, partition);
       return lost.version > recorded.layout &&
              (!lost.zone || common_format < storage::kFormatOfSecondZones);
     };
@@ -334,7 +345,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  uint32_t common_format) {
+                                                  uint32_t common_format,
+                                                  const ring::MissedRemovals& missed) {
   if (!layouts.RemovesMembers()) return std::nullopt;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
@@ -345,7 +357,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   }
   // The empty name comes first, so an intact bucket is listed only as an exception from that.
   for (const std::string& name : names) {
-    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, common_format);
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, common_format, missed);
     has_news |= grown.has_value();
     ring::BucketLoss loss = grown.value_or(recorded.Of(name));
     if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);
@@ -356,7 +368,8 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
 }
 
 std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
-                                                    const node::BucketTable& table) {
+                                                    const node::BucketTable& table,
+                                                    const ring::MissedRemovals& missed) {
   std::map<std::string, uint64_t> zones;
   if (!layouts.RemovesMembers()) return zones;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kHidden);
@@ -364,7 +377,7 @@ std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& l
     for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
       if (buckets.partition && buckets.partition->value != i) continue;
       for (const auto& [layout, group] : GroupsAtStake(layouts, *rules, buckets, {i})) {
-        const LostQuorum lost = QuorumLostIn(layouts, *layout, buckets, *group, {i});
+        const LostQuorum lost = QuorumLostIn(layouts, missed, *layout, buckets, *group, {i});
         if (!lost.zone) continue;
         uint64_t& version = zones[std::string(*lost.zone)];
         version = std::max(version, lost.version);

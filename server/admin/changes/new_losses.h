@@ -9,6 +9,7 @@
 
 #include "node/routing/bucket.h"
 #include "ring/layout_history.h"
+#include "ring/missed_removals.h"
 #include "server/insight/settings/lost_buckets.h"
 #include "storage/identity.h"
 
@@ -19,16 +20,19 @@ namespace eddy::server {
 // has copied it. A region is lost when that happens to all its members with data. A partition
 // is outdated when it happens to enough members to have acknowledged a write by themselves, unless
 // they are all in one zone and could have done so only while that was cut off. That exception needs
-// a `common_format` in which every coordinator waits for a second zone.
+// a `common_format` in which every coordinator waits for a second zone. Where fallback nodes count,
+// so do the members whose removal a removed member has `missed`.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  uint32_t common_format = storage::kFormatVersion);
+                                                  uint32_t common_format = storage::kFormatVersion,
+                                                  const ring::MissedRemovals& missed = {});
 
 // The zones to which that exception applies, each with the layout that removed the last of those
 // members.
 std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
-                                                    const node::BucketTable& table);
+                                                    const node::BucketTable& table,
+                                                    const ring::MissedRemovals& missed = {});
 
 // `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
 // that changes nothing. The names are those of DistinctBuckets.

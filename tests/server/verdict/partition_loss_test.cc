@@ -201,6 +201,40 @@ TEST(PartitionLoss, AFormerReplicaMayHaveBeenTheSecondZone) {
   EXPECT_FALSE(is_marked(2));
 }
 
+TEST(PartitionLoss, AMemberThatWasDownDuringARemovalMayHaveHadTheOtherCopy) {
+  std::vector<ring::Member> members;
+  for (uint64_t k = 1; k <= 6; ++k) {
+    const std::string number = std::to_string(k);
+    members.push_back({.id = {1, k}, .name = "n" + number, .zone = "z" + number});
+  }
+  node::BucketTable table;
+  ASSERT_TRUE(table.Set("strict", {.sloppy = false}));
+  const auto remove_last = [&](ring::LayoutHistory* history) {
+    const auto all = history->newest().members();
+    const auto plan = ring::PlanLayout(
+        {.members = std::vector(all.begin(), all.end() - 1), .previous = &history->newest()});
+    EXPECT_TRUE(history->Add(ring::Target{.layout = plan->layout}));
+  };
+  const auto losses = [&](bool comes_back) {
+    ring::LayoutHistory history(ring::PlanLayout({.members = members})->layout);
+    ring::MissedRemovals missed;
+    const auto is_not_n5 = [&](NodeId id) { return id != members[4].id; };
+    remove_last(&history);
+    missed.Follow(history, is_not_n5);
+    EXPECT_FALSE(WithNewLosses(history, table, {}, storage::kFormatVersion, missed));
+    history = ring::LayoutHistory(history.newest());
+    missed.Follow(history, [&](NodeId id) { return comes_back || is_not_n5(id); });
+    remove_last(&history);
+    missed.Follow(history, is_not_n5);
+    return WithNewLosses(history, table, {}, storage::kFormatVersion, missed);
+  };
+  EXPECT_FALSE(losses(true));
+  const auto lost = losses(false);
+  ASSERT_TRUE(lost);
+  EXPECT_TRUE(lost->Contains("carts"));
+  EXPECT_FALSE(lost->Contains("strict"));
+}
+
 // The new member may have been a fallback node, by steps that only the removed members knew of.
 TEST(PartitionLoss, AForcedLayoutDoubtsThatPartitionsHadNotSwitched) {
   std::vector<ring::Member> members;

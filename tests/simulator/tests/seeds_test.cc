@@ -320,6 +320,13 @@ TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
   }
 }
 
+TEST(PinnedSeeds, MarkAWriteWhoseReplicaAndFallbackNodeAreRemovedOneByOne) {
+  RunOptions options;
+  options.plan.seed = 800'940'439;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
