@@ -2,13 +2,33 @@
 
 #include <algorithm>
 #include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/database_properties.h"
 #include "node/features/leaders/write_router.h"
 #include "node/features/log/database_logs.h"
+#include "ring/machine.h"
 
 namespace eddy::node {
+
+namespace {
+
+// Whether the voters can decide on the removal of one of them, and are still a majority without it.
+bool LeavesMajority(const ring::Layout& layout, std::set<NodeId> voters, NodeId leaver) {
+  if (!layout.IsMajority(voters)) return false;
+  voters.erase(leaver);
+  std::vector<ring::Member> rest(layout.members().begin(), layout.members().end());
+  std::erase_if(rest, [&](const ring::Member& each) { return each.id == leaver; });
+  if (!ring::IsMajorityOfMachines(rest, voters)) return false;
+  // Each region votes by its own majority.
+  const std::string& region = layout.Find(leaver)->region;
+  std::erase_if(rest, [&](const ring::Member& each) { return each.region != region; });
+  return rest.empty() || ring::IsMajorityOfMachines(rest, voters);
+}
+
+}  // namespace
 
 LayoutFollower::LayoutFollower(const Services& services, const Parts& parts)
     : node_(services),
@@ -129,9 +149,8 @@ bool LayoutFollower::RefuseIfAboutToLeave(OpContext& context, const Origin& orig
   for (const PeerIndex member : topology_.others()) {
     if (peers_.Reachable(member)) voters.insert(peers_.IdOf(member));
   }
-  const bool leaves_majority =
-      2 * (voters.size() - 1) > topology_.others().size() && topology_.newest().IsMajority(voters);
-  if (!view_.member || !leaves_majority || closing_->version != view_.layouts->newest().version() ||
+  if (!view_.member || !LeavesMajority(topology_.newest(), voters, peers_.IdOf(kSelf)) ||
+      closing_->version != view_.layouts->newest().version() ||
       context.now.monotonic >= closing_->since + kDeadlinesMax * node_.options.deadline_default) {
     return false;
   }

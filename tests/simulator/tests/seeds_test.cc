@@ -327,6 +327,13 @@ TEST(PinnedSeeds, MarkAWriteWhoseReplicaAndFallbackNodeAreRemovedOneByOne) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, ServeOnALeavingNodeWhoseRegionNeedsItForAMajority) {
+  RunOptions options;
+  options.plan.seed = 801'044'412;
+  options.plan.has_operator = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
