@@ -168,8 +168,14 @@ bool PutOp::LacksRoom(const OpContext& context, const storage::StoreVerb& verb) 
   }
   const auto others = std::ranges::count_if(
       fallback_nodes(), [&](PeerIndex peer) { return peer != kSelf && has_room(peer); });
-  PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
-  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, static_cast<size_t>(others));
+  const PlaceMask own = own_stands_in_ ? PlaceBit(own_place_) : 0;
+  PlaceMask stand_ins = own;
+  // A fallback node may take a place that counts in several layouts, so each layout gets all of
+  // them. Only a write that must fail is refused.
+  for (const Placement::WriteSet& set : placement().write_sets) {
+    const auto taken = static_cast<PlaceMask>(owners | own | ~set.places);
+    stand_ins |= placement().PlacesOfStandIns(taken, static_cast<size_t>(others));
+  }
   return !Suffices(owners, stand_ins) && (batch_ || storage::NeedsRoom(verb));
 }
 

@@ -311,27 +311,29 @@ TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
   EXPECT_EQ(RunSeed(760'619'004).violation, "");
 }
 
+std::string ViolationWithOperator(uint64_t seed) {
+  RunOptions options;
+  options.plan.seed = seed;
+  options.plan.has_operator = true;
+  return RunWorld(options).violation;
+}
+
 TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
   for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U, 13383U}) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.has_operator = true;
-    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --operator --seed " << seed;
+    EXPECT_EQ(ViolationWithOperator(seed), "") << "eddy-sim --operator --seed " << seed;
   }
 }
 
 TEST(PinnedSeeds, MarkAWriteWhoseReplicaAndFallbackNodeAreRemovedOneByOne) {
-  RunOptions options;
-  options.plan.seed = 800'940'439;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
+  EXPECT_EQ(ViolationWithOperator(800'940'439), "");
 }
 
 TEST(PinnedSeeds, ServeOnALeavingNodeWhoseRegionNeedsItForAMajority) {
-  RunOptions options;
-  options.plan.seed = 801'044'412;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
+  EXPECT_EQ(ViolationWithOperator(801'044'412), "");
+}
+
+TEST(PinnedSeeds, AcceptAWriteWhoseOneFallbackNodeCountsInTwoLayouts) {
+  EXPECT_EQ(ViolationWithOperator(801'144'948), "");
 }
 
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
