@@ -149,7 +149,8 @@ bool LayoutFollower::RefuseIfAboutToLeave(OpContext& context, const Origin& orig
   for (const PeerIndex member : topology_.others()) {
     if (peers_.Reachable(member)) voters.insert(peers_.IdOf(member));
   }
-  if (!view_.member || !LeavesMajority(topology_.newest(), voters, peers_.IdOf(kSelf)) ||
+  if (!view_.member || view_.is_kept ||
+      !LeavesMajority(topology_.newest(), voters, peers_.IdOf(kSelf)) ||
       closing_->version != view_.layouts->newest().version() ||
       context.now.monotonic >= closing_->since + kDeadlinesMax * node_.options.deadline_default) {
     return false;

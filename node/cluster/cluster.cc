@@ -145,8 +145,10 @@ void Cluster::Follow(const Report& report) {
 }
 
 void Cluster::GoWhenEmptied(Now now) {
-  if ((report_.emptied_by == 0 && !has_asked_to_go_) || !membership_.IsMember()) return;
+  if ((report_.emptied_by == 0 && !has_asked_to_go_ && !is_kept_) || !membership_.IsMember())
+    return;
   const ring::Layout& newest = layouts()->newest();
+  is_kept_ = is_kept_ && newest.Find(id())->leaving;
   const ring::LayoutChange go{.kind = ring::LayoutChange::Kind::kRemove, .id = id()};
   // Its leave was cancelled at the last moment, so it holds data again.
   if (!newest.Find(id())->leaving && std::exchange(has_asked_to_go_, false)) {
@@ -160,12 +162,14 @@ void Cluster::GoWhenEmptied(Now now) {
     return change && change->kind == ring::LayoutChange::Kind::kWeight && change->id == id() &&
            each.second.failure.empty();
   };
-  if (!may_go || std::ranges::any_of(book().orders(), keeps_it)) return;
+  if (!may_go) return;
+  is_kept_ = std::ranges::any_of(book().orders(), keeps_it);
+  if (is_kept_) return;
   has_asked_to_go_ = true;
   const Orderer itself{
       .by = fmt::format("{} itself, after handing over its data", membership_.self().name),
       .at = now.wall};
-  static_cast<void>(membership_.Order({&go, 1}, itself));  // at worst again with the next tick
+  is_kept_ = !membership_.Order({&go, 1}, itself);  // then again with the next tick
 }
 
 // --- What people order
@@ -367,7 +371,8 @@ void Cluster::Publish() {
   }
   if (moves_published_ == moves && layouts_published_ == layout_changes() &&
       gossip_published_ == gossiper_.changes() && awaits_published_ == awaits &&
-      format_published_ == format_.value() && doubt_published_ == clock().is_uncertain()) {
+      format_published_ == format_.value() && doubt_published_ == clock().is_uncertain() &&
+      kept_published_ == is_kept_) {
     return;
   }
   moves_published_ = moves;
@@ -376,6 +381,7 @@ void Cluster::Publish() {
   awaits_published_ = awaits;
   format_published_ = format_.value();
   doubt_published_ = clock().is_uncertain();
+  kept_published_ = is_kept_;
   ++views_;
 }
 
@@ -385,6 +391,7 @@ View Cluster::View() const {
   std::tie(view.stored_epoch, view.next_decision) = moves_published_;
   view.common_format = format_.value();
   view.doubts_time = clock().is_uncertain();
+  view.is_kept = is_kept_;
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {

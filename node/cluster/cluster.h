@@ -200,6 +200,7 @@ class Cluster {
   bool is_newcomer_;  // it has not been a member yet
   Report report_;
   bool has_asked_to_go_ = false;
+  bool is_kept_ = false;  // as in View
   ring::MissedRemovals missed_removals_;
 
   // Of the present view.
@@ -210,6 +211,7 @@ class Cluster {
   std::string awaits_published_;
   uint32_t format_published_ = 0;
   bool doubt_published_ = false;
+  bool kept_published_ = false;
 };
 
 }  // namespace eddy::cluster

@@ -37,6 +37,8 @@ struct View {
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
   bool doubts_time = false;
+  // This node has handed over its data, but a waiting order keeps it from removing itself.
+  bool is_kept = false;
   // What this node waits for while it is none, for people.
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.

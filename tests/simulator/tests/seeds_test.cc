@@ -332,6 +332,10 @@ TEST(PinnedSeeds, ServeOnALeavingNodeWhoseRegionNeedsItForAMajority) {
   EXPECT_EQ(ViolationWithOperator(801'044'412), "");
 }
 
+TEST(PinnedSeeds, ServeOnALeavingNodeThatAWaitingOrderKeeps) {
+  EXPECT_EQ(ViolationWithOperator(801'242'054), "");
+}
+
 TEST(PinnedSeeds, AcceptAWriteWhoseOneFallbackNodeCountsInTwoLayouts) {
   EXPECT_EQ(ViolationWithOperator(801'144'948), "");
 }
