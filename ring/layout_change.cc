@@ -1,6 +1,7 @@
 #include "ring/layout_change.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/core.h>
@@ -122,6 +123,28 @@ Status Apply(const Layout& layout, const LayoutChange& change, std::vector<Membe
   return {};
 }
 
+// Members that were leaving stay if all others are lost, because they have the only data. So do
+// those of one region, if no majority is left that could decide to keep them.
+void KeepLastHolders(const Layout& before, std::vector<Member>* members) {
+  std::set<NodeId> survivors;
+  std::set<std::string> with_holder;
+  for (const Member& member : *members) {
+    survivors.insert(member.id);
+    if (member.weight > 0) with_holder.insert(member.region);
+  }
+  for (Member& member : *members) {
+    if (!member.leaving || with_holder.contains(member.region)) continue;
+    const auto held_region = [&](const Member& each) {
+      return each.region == member.region && each.weight > 0;
+    };
+    const bool has_lost_holders = std::ranges::any_of(before.members(), held_region);
+    if (with_holder.empty() || (has_lost_holders && !before.IsMajority(survivors))) {
+      member.leaving = false;
+      member.weight = Member().weight;
+    }
+  }
+}
+
 }  // namespace
 
 std::string Describe(const Layout& layout, const LayoutChange& change) {
@@ -213,13 +236,7 @@ Result<std::vector<Member>> MembersAfter(const Layout& layout,
       return std::unexpected(status.error());
     }
   }
-  if (std::ranges::all_of(members, [](const Member& member) { return member.weight == 0; }) &&
-      std::ranges::all_of(changes, &LayoutChange::is_forced)) {
-    // All others are lost, so the members that were leaving have the only data.
-    for (Member& member : members) {
-      if (std::exchange(member.leaving, false)) member.weight = Member().weight;
-    }
-  }
+  if (std::ranges::all_of(changes, &LayoutChange::is_forced)) KeepLastHolders(layout, &members);
   std::ranges::sort(members, {}, &Member::id);
   if (Status status = CheckMembers(members); !status) return std::unexpected(status.error());
   return members;

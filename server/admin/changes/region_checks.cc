@@ -138,7 +138,9 @@ std::string AdviseOnEmptiedRegion(const ring::Layout& before, const ring::Layout
   }
   return fmt::format(
       "first keep {0} for it with 'eddyctl cluster set-weight {0} {1}' and 'eddyctl cluster "
-      "commit', or start a replacement with --replace {2}",
+      "commit', or start a replacement with --replace {2}; without a majority, stop {0} and name "
+      "it "
+      "as lost too",
       ring::MachineOf(remaining->name), lost->weight, ring::MachineOf(lost->name));
 }
 

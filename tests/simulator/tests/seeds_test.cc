@@ -336,6 +336,10 @@ TEST(PinnedSeeds, ServeOnALeavingNodeThatAWaitingOrderKeeps) {
   EXPECT_EQ(ViolationWithOperator(801'242'054), "");
 }
 
+TEST(PinnedSeeds, ForceALayoutWhoseFirstRegionHasOnlyALeavingMemberLeft) {
+  EXPECT_EQ(ViolationWithOperator(801'344'061), "");
+}
+
 TEST(PinnedSeeds, AcceptAWriteWhoseOneFallbackNodeCountsInTwoLayouts) {
   EXPECT_EQ(ViolationWithOperator(801'144'948), "");
 }
