@@ -50,8 +50,8 @@
 namespace eddy::storage {
 
 // The newest that is read.
-inline constexpr uint32_t kFormatVersion = 20;
-// That of the previous release, which is the oldest that may be a member.
+inline constexpr uint32_t kFormatVersion = 21;
+// The common format with which a member begins.
 inline constexpr uint32_t kCommonFormatMin = 19;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.

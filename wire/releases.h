@@ -19,7 +19,7 @@ struct Release {
 
 // Only neighbours in this list may share a cluster.
 inline constexpr auto kReleases = std::to_array<Release>(
-    {{"0.1", 8}, {"0.2", 11}, {"0.3", 15}, {"0.4", 18}, {"0.5", 19}, {"0.6", 20}});
+    {{"0.1", 8}, {"0.2", 11}, {"0.3", 15}, {"0.4", 18}, {"0.5", 19}, {"0.6", 20}, {"0.7", 21}});
 inline constexpr Release kPreviousRelease = kReleases[kReleases.size() - 2];
 
 // The index in kReleases. Unknown software counts as the last release.

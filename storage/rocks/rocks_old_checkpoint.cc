@@ -18,7 +18,7 @@ namespace eddy::storage {
 
 namespace {
 
-static_assert(kFormatVersion == 20, "can the old tool restore the new format's rows?");
+static_assert(kFormatVersion == 21, "can the old tool restore the new format's rows?");
 
 // Adds the log's row without its sections to `rows`. False: a restore needs them, or it is damaged.
 bool RewriteLogForOldTool(Families* families, const std::string& key, WriteBatch* rows) {

@@ -31,7 +31,7 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
-#define EDDY_VERSION "0.6.0"
+#define EDDY_VERSION "0.7.0"
 // Of the library that the program runs with.
 const char* eddy_version(void);
 

@@ -17,4 +17,4 @@ from ._transaction import AsyncTransaction
 
 __all__ = ["AsyncChangeFeed", "AsyncClient", "AsyncSession", "AsyncTransaction", "BatchError", "Change", "ChangeFeed", "Client",
            "Conflict", "DELETE", "EddyError", "Entry", "PORT", "Session", "Transaction", "UnknownOutcome"]
-__version__ = "0.6.0"
+__version__ = "0.7.0"

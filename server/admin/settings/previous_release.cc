@@ -18,7 +18,7 @@ namespace eddy::server {
 
 namespace {
 
-static_assert(wire::kPreviousRelease.version == "0.5",
+static_assert(wire::kPreviousRelease.version == "0.6",
               "add to these lists what the previous release has introduced");
 
 // The words of a list are separated by spaces. NAME=VALUE allows a member with that value only.

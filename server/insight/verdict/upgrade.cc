@@ -22,7 +22,7 @@ struct FormatFeature {
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {20, "additions to collections while none of a key's primary replicas can be reached"},
-    {20, "settings and ACL rules that the previous release does not know"},
+    {21, "settings and ACL rules that the previous release does not know"},
     {20, "batches of pipelined scripts in a cache"},
     {20, "content types and metadata of values"},
     {20, "waiting changes of members and buckets that survive restarts"},

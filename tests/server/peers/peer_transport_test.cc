@@ -443,12 +443,12 @@ TEST_F(PeerTransportTest, RefusesANodeOfAnotherClusterAndBothSidesSayWhy) {
 
 TEST_F(PeerTransportTest, RefusesAPeerThatIsTooOldAndNamesTheWayForward) {
   PeerOptions old;
-  old.hello.software = "eddyd 0.4.0+57d099b";
+  old.hello.software = "eddyd 0.5.0+7fbac61";
   for (const size_t self : {0u, 1u}) {  // the one that dials, and the one that is dialled
     Peer* current = Start(self);
     Peer* other = Start(1 - self, old);
     ASSERT_TRUE(loop_.Until([&] { return current->transport->counters().refusals > 0; }));
-    EXPECT_THAT(current->log.all, HasSubstr("upgrade every node to 0.5 first"));
+    EXPECT_THAT(current->log.all, HasSubstr("upgrade every node to 0.6 first"));
     EXPECT_TRUE(current->up.empty());
     Stop(current);
     Stop(other);
@@ -457,7 +457,7 @@ TEST_F(PeerTransportTest, RefusesAPeerThatIsTooOldAndNamesTheWayForward) {
 
 TEST_F(PeerTransportTest, DropsThePreviousReleaseWhenTheUpgradeIsFinished) {
   PeerOptions old;
-  old.hello.software = "eddyd 0.5.0+7fbac61";
+  old.hello.software = "eddyd 0.6.0+9238792";
   Peer* current = Start(0);
   Start(1, old);
   ASSERT_TRUE(loop_.Until([&] { return !current->up.empty(); }));
