@@ -6,7 +6,6 @@ const { bytesOf, checkOptions } = require("./arguments.js");
 const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
 const { BatchError, EddyError, NO_PRIMARY, conflict, errorOf } = require("./errors.js");
 const { metadataFromHeaders, metadataToHeaders } = require("./metadata.js");
-const { sendWithQuorumNames } = require("./quorum_names.js");
 
 const ATTEMPTS = 64;
 const CONCURRENCY = 16;
@@ -71,7 +70,7 @@ class Keys {
 
   constructor(cluster, send = (request) => cluster.send(request)) {
     this.#cluster = cluster;
-    this.#send = (request) => sendWithQuorumNames(send, request);
+    this.#send = send;
   }
 
   async get(bucket, key, options) {

@@ -13,7 +13,7 @@ import time
 import warnings
 from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
-from . import _metadata, _quorum_names
+from . import _metadata
 from ._cluster import NO_PRIMARY, Cluster, Data, Request, error_of, quote, target, to_bytes
 from ._connection import Response
 from ._errors import BatchError, Conflict, EddyError
@@ -218,7 +218,7 @@ class AsyncKeys:
         raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
 
     async def _send(self, request: Request) -> Response:
-        return await _quorum_names.send(self._cluster, request)
+        return await self._cluster.send(request)
 
     async def _fetch_value(self, sibling: dict[str, Any], where: str, headers: dict[str, str]) -> None:
         """Adds the value of a sibling that was too large to be listed, unless it has been replaced meanwhile."""
