@@ -1,4 +1,4 @@
-# Real processes, each suite on loopback addresses of its own (docs/internals/process-tests.md).
+# Real processes, each suite on loopback addresses of its own (tests/cluster/README.md).
 add_subdirectory(backup)
 add_subdirectory(clients)
 add_subdirectory(operations)

@@ -1,4 +1,4 @@
-# The feature matrix: one data set and one verifier across every operation (docs/internals/feature-matrix.md).
+# The feature matrix: one data set and one verifier across every operation (tests/matrix/README.md).
 eddy_python_test(matrix_data_set_test SCRIPT data_set_test.py)
 eddy_python_test(matrix_test SCRIPT matrix_test.py ARGS MatrixTest TIMEOUT 900 COST 70 PROCESSORS 2)
 eddy_python_test(matrix_regions_test SCRIPT matrix_test.py ARGS RegionsTest TIMEOUT 900 COST 50 PROCESSORS 2)

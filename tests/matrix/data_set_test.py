@@ -16,7 +16,7 @@ from tables import call
 from values import BINARY, CHUNKED, MODELS, YEAR_2100_MS, Plain
 from verifier import Damage, change_keys, verify, verify_reads
 
-ADD_IT = "add it to the feature matrix, as docs/internals/feature-matrix.md describes"
+ADD_IT = "add it to the feature matrix, as tests/matrix/README.md describes"
 
 
 def source(path):
