@@ -11,8 +11,12 @@
 # With EDDY_USER and EDDY_PASSWORD in the environment or in .env that user is made, and everybody has to log in. eddyctl reads
 # the same variables.
 #
-# Doors are published on 127.0.0.1, or where PUBLISH says: native 1740k, Redis 1737k and HTTP 1748k for node k. Each setting
-# of docs/reference/configuration.md is a variable here: EDDY_, its section and its key.
+# Ports are published on 127.0.0.1, or where PUBLISH says. Node k has 1740k (native), 1737k (Redis), 1637k (standalone), 1738k (shard)
+# and 1748k (HTTP). Each setting of docs/reference/configuration.md is a variable here: EDDY_, its section and its key.
+#
+# The nodes of the profile `more` lose their data with `down`. For a lasting node, copy the service n5 and its volume, and give
+# it another name, other ports, EDDY_NODE_HOST and EDDY_NODE_ZONE. With secure.yml, also copy a node's entry there and add its name
+# to NODES; every `up` issues new node certificates. Decommission a node before you remove its container.
 
 x-environment: &environment
   # The same for all, as are buckets. The first founds the cluster.
