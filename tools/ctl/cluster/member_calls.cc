@@ -90,7 +90,7 @@ std::pair<uint64_t, uint64_t> NewestAndOldest(const Json& answer) {
 // It then counts like one that is down.
 bool IsLeftBehind(const Json& answer, const Json& newest) {
   const auto is_cut_off = [&](const Json& member) {
-    return member.value("id", "") == answer.at("id") && !member.value("reachable", true);
+    return member.value("id", Json()) == answer.at("id") && !member.value("reachable", true);
   };
   return NewestAndOldest(answer) < NewestAndOldest(newest) &&
          std::ranges::any_of(newest.at("members"), is_cut_off);
