@@ -17,7 +17,7 @@ eddy_library(eddy_node
           routing/parked_requests.cc routing/read_choice.cc routing/restore_locks.cc routing/staleness.cc routing/staleness_target.cc
           routing/topology.cc
           tombstones/fences.cc tombstones/garbage_scan.cc tombstones/reaper.cc tombstones/reaper_finding.cc tombstones/sweep.cc
-          tombstones/outdated_copy.cc tombstones/removal_rounds.cc
+          tombstones/removal_rounds.cc
           features/caches/caches.cc features/caches/evictor.cc features/caches/key_uses.cc features/caches/use_reports.cc
           features/caches/write_credit.cc
           features/commands/commands.cc features/commands/digest_read.cc features/commands/edit_queue.cc features/commands/executor.cc

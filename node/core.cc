@@ -269,7 +269,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::DigestReply re
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::TreeRequest request) {
   // An old disk may lack records without knowing it, so it must not pass for an undamaged source.
-  const bool may_be_old = !leases_.MayVote() || readiness_.has_outdated_copy();
+  const bool may_be_old = !leases_.MayVote() || readiness_.has_missed_removal();
   if (!may_be_old && !IsOutdated(request.epoch, ring::PartitionId{request.partition})) {
     return background.Receive(context, from, request);
   }
@@ -475,6 +475,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
 void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
   peers.Down(peer, closed);
+  removals_.PeerDown(context, peer);
   health_.NoteMissedBy(now.monotonic, peer);
   NoteConnectionChanged(peer);
   resender_.PeerDown(context, peer);

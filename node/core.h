@@ -125,6 +125,7 @@ class Node::Core final : public Router {
   }
   Readiness& readiness() { return readiness_; }
   HealthKeeper& health() { return health_; }
+  const RemovalRounds& removals() const { return removals_; }
   LayoutFollower& layouts() { return layouts_; }
   Commands& commands() { return commands_; }
   DatabaseLogs& logs() { return logs_; }

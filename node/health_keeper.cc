@@ -177,7 +177,9 @@ HealthFigures HealthKeeper::Figures() const {
               static_cast<size_t>(std::ranges::count_if(leaderless_since_, lacks_leader)),
           .damaged_partitions = mender_.partitions(),
           .damaged_ranges = mender_.ranges(),
-          .has_outdated_disk = mender_.catches_up() || readiness_.has_outdated_copy()};
+          .has_outdated_disk = mender_.catches_up() || readiness_.has_missed_removal(),
+          .has_missed_removal = readiness_.has_missed_removal(),
+          .removal_round = readiness_.removal_round()};
 }
 
 void HealthKeeper::TickHealth(OpContext& context) {

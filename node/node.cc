@@ -99,6 +99,18 @@ void Node::Follow(Now now, BucketTable buckets) {
 
 const cluster::Report& Node::report() const { return core_->layouts().report(); }
 
+std::optional<wire::RemovalNotice> Node::GreetingFor(NodeId peer) const {
+  const auto index = core_->peers.Find(peer);
+  if (!index || !core_->topology.IsMember(*index)) return std::nullopt;
+  return core_->removals().Greeting();
+}
+
+bool Node::Distrusts(NodeId peer) const {
+  const RemovalRounds& rounds = core_->removals();
+  const auto index = rounds.is_alarmed() ? core_->peers.Find(peer) : std::nullopt;
+  return index && (rounds.IsBehind(*index) || rounds.IsAhead(*index));
+}
+
 void Node::PeerUp(Now now, NodeId peer) {
   if (const auto index = core_->peers.Meet(peer)) core_->PeerUp(now, *index);
 }

@@ -96,6 +96,12 @@ class Node {
   // And by these buckets: before any view with the layout that their numbers of replicas count from
   // (BucketTable::replicas_since).
   void Follow(Now now, BucketTable buckets);
+  // Send this first on each new connection, before any effect of the cluster or of PeerUp. It
+  // tells the peer whether it may believe the rest (node/tombstones/removal_rounds.h).
+  std::optional<wire::RemovalNotice> GreetingFor(NodeId peer) const;
+  // Whether the peer's disk and this one disagree on the removals of tombstones. One of them has
+  // another history, so the cluster must take nothing but gossip from that peer.
+  bool Distrusts(NodeId peer) const;
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
   // `closed`: by the peer's machine, after all that it has sent over the connection was received.

@@ -92,6 +92,9 @@ struct HealthFigures {
   size_t damaged_ranges = 0;
   // They are damaged because the node has started from an old copy of its data directory.
   bool has_outdated_disk = false;
+  // That disk is behind (node/tombstones/removal_rounds.h), so the node does not catch up.
+  bool has_missed_removal = false;
+  uint64_t removal_round = 0;  // the last that it knows to be complete
 };
 
 // The state of the node's background work and features. Making one visits every partition.

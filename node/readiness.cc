@@ -8,7 +8,7 @@ namespace eddy::node {
 
 namespace {
 
-// Whether the message carries records of its sender, or says something about them.
+// Whether the message carries records of its sender, or says something about them or its disk.
 bool RestsOnRecords(const wire::PeerMessage& message) {
   if (const auto* read = std::get_if<wire::ReadReply>(&message)) return !read->error;
   if (const auto* write = std::get_if<wire::WriteReply>(&message)) return !write->error;
@@ -21,8 +21,18 @@ bool RestsOnRecords(const wire::PeerMessage& message) {
   }
   return std::holds_alternative<wire::WriteRequest>(message) ||
          std::holds_alternative<wire::Parcel>(message) ||
+         std::holds_alternative<wire::LeaseAnnouncement>(message) ||
+         std::holds_alternative<wire::LeaseAnswer>(message) ||
          std::holds_alternative<wire::QuietRequest>(message) ||
          std::holds_alternative<wire::QuietReply>(message);
+}
+
+// Whether a node that is behind stores nothing because of this message. It refuses these requests.
+bool LeavesNoTrace(const wire::PeerMessage& message) {
+  return std::holds_alternative<wire::RemovalNotice>(message) ||
+         std::holds_alternative<wire::LeaderNotice>(message) ||
+         std::holds_alternative<wire::ForwardRequest>(message) ||
+         std::holds_alternative<wire::TreeRequest>(message);
 }
 
 }  // namespace
@@ -38,24 +48,23 @@ bool Readiness::Ready(std::string_view* reason) const {
   }
   if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
   if (recovery_.active()) *reason = "asking the other replicas about its last writes";
-  if (rounds_.is_behind()) {
-    *reason = "discarding the records of an old disk, for which it must hear the other replicas";
-  }
+  if (rounds_.is_behind()) *reason = rounds_.reason();
   return leases_.confirmed() && !doubts_records();
 }
 
 bool Readiness::RefusesForOldDisk(OpContext& context, PeerIndex from,
                                   const wire::PeerMessage& message) const {
   if (rounds_.IsBehind(from) && RestsOnRecords(message)) {
-    // The sender discards its records only when this request has ended.
     if (const auto* write = std::get_if<wire::WriteRequest>(&message); write && write->op != 0) {
       const Error outdated{Code::kUnavailable, "the sender runs on an old disk"};
       context.Send(from, wire::WriteReply{.op = write->op, .error = outdated});
     }
     return true;
   }
-  return rounds_.is_behind() && (std::holds_alternative<wire::Parcel>(message) ||
-                                 RefusesWhileRecovering(context, from, message));
+  if (!rounds_.is_behind()) return false;
+  return RefusesWhileRecovering(context, from, message) ||
+         std::holds_alternative<wire::Parcel>(message) ||
+         (rounds_.IsAhead(from) && !LeavesNoTrace(message));
 }
 
 bool Readiness::AsksForVote(const wire::PeerMessage& message) const {

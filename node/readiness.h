@@ -2,6 +2,7 @@
 // a crash or an old disk has left its stored records in doubt. Part of the node, on its thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,7 +31,8 @@ class Readiness {
   bool is_member() const { return view_.member && exclusion_.empty(); }
 
   bool doubts_records() const { return recovery_.active() || rounds_.is_behind(); }
-  bool has_outdated_copy() const { return rounds_.is_behind(); }
+  bool has_missed_removal() const { return rounds_.is_behind(); }
+  uint64_t removal_round() const { return rounds_.marks().completed; }
 
   // True: it is too early for this message, which has been refused or dropped.
   bool Refuses(OpContext& context, PeerIndex from, const wire::PeerMessage& message) const {

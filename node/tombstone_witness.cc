@@ -72,32 +72,7 @@ void TombstoneWitness::Receive(OpContext& context, PeerIndex from,
   for (const wire::FencePassed::Fence& fence : passed.more) note(fence.op, fence.asker);
 }
 
-void TombstoneWitness::DiscardOutdatedCopy(OpContext& context) {
-  if (!outdated_ && !background_.mender().catches_up()) {
-    context.counters.Add(Count::kOutdatedDisksFound);
-  }
-  if (!outdated_ || (outdated_->done() && outdated_->round() < rounds_.marks().completed)) {
-    outdated_.emplace(background_.setting(), &rounds_);
-    outdated_readers_ = UnderWay();
-  }
-  std::erase_if(outdated_readers_, [&](uint64_t op) { return !Lives(op); });
-  if (!outdated_readers_.empty()) return;
-  outdated_->Continue(context);
-  if (!outdated_->done()) return;
-  // Later writes must not claim to have seen the dots that are gone.
-  node_.lease.BeginHistory();
-  commands_.executor().chunks().NoteMissedWrites();
-  background_.anti_entropy().MendFrom(context.now.monotonic, outdated_->far_sources());
-  rounds_.NoteDiscarded(outdated_->round());
-}
-
 void TombstoneWitness::Tick(OpContext& context) {
-  if (rounds_.is_behind()) {
-    DiscardOutdatedCopy(context);
-  } else {
-    outdated_.reset();
-    if (!background_.mender().any()) rounds_.NoteRefilled();
-  }
   Reaper& reaper = background_.reaper();
   for (const std::string& key : reaper.TakeExpired()) {
     commands_.unsettled().AskForRound(context, key, 0);

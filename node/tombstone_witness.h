@@ -1,11 +1,9 @@
 // What every node does for the removal of tombstones (node/tombstones/reaper.h). It says whether it
 // still holds records for others, and passes a fence once all its earlier operations have ended,
-// those of the features included. If its disk turns out to be older than a removal, it discards its
-// copy. Part of the node, on its thread.
+// those of the features included. Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "node/background.h"
@@ -13,7 +11,6 @@
 #include "node/features/regions/regions.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
-#include "node/tombstones/outdated_copy.h"
 #include "node/tombstones/removal_rounds.h"
 
 namespace eddy::node {
@@ -47,7 +44,6 @@ class TombstoneWitness {
   // The operations that may carry records, and whether one of them has not ended.
   std::vector<uint64_t> UnderWay() const;
   bool Lives(uint64_t op) const;
-  void DiscardOutdatedCopy(OpContext& context);
 
   const Services node_;
   LeaseKeeper& leases_;
@@ -55,8 +51,6 @@ class TombstoneWitness {
   Background& background_;
   Commands& commands_;
   Regions& regions_;
-  std::optional<OutdatedCopy> outdated_;
-  std::vector<uint64_t> outdated_readers_;  // the operations that it waits for
 };
 
 }  // namespace eddy::node

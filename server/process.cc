@@ -503,6 +503,8 @@ bool Process::HasRoomForReply(NodeId forwarder) {
 }
 
 void Process::OnPeerUp(NodeId peer) {
+  if (const auto greeting = shard_->node().GreetingFor(peer))
+    peers_->transport().Send(peer, *greeting);
   listeners_->shard_interest().Forget(peer);
   listeners_->subscriber_counts().PeerUp(peer, now().monotonic);
   cluster_->PeerUp(clock_.ReadOwn(), peer);
@@ -528,6 +530,7 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
     shard_->Receive(from, std::move(message));
     for (; next < published.size(); ++next) listeners_->NoteMessage(from, published[next]);
   } else if (cluster::IsOfCluster(message)) {
+    if (!cluster::IsGossip(message) && shard_->node().Distrusts(from)) return;
     cluster_->Receive(clock_.ReadOwn(), from, std::move(message));
     // At once: a command of the same turn would go by settings that the cluster has left behind.
     ExchangeViews();

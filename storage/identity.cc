@@ -171,11 +171,11 @@ Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
 
 RemovalMarks DecodeRemovals(std::string_view row) {
   ByteReader reader(row);
-  return {.member_since = reader.U64(),
-          .confirmed = reader.U64(),
-          .copied = reader.U64(),
-          .completed = reader.U64(),
-          .completed_layout = reader.U64()};
+  RemovalMarks marks{.member_since = reader.U64(), .confirmed = reader.U64()};
+  reader.U64();  // unused, and written as `confirmed`
+  marks.completed = reader.U64();
+  marks.completed_layout = reader.U64();
+  return marks;
 }
 
 Status UnmaskIdentity(Engine* engine, std::string_view name, DirectoryIdentity* identity) {
@@ -446,7 +446,7 @@ std::string RoundFloorRowValue(uint64_t floor) {
 std::string RemovalsRowKey() { return std::string(kRemovalsRow); }
 std::string RemovalsRowValue(const RemovalMarks& marks) {
   std::string value;
-  for (const uint64_t mark : {marks.member_since, marks.confirmed, marks.copied, marks.completed,
+  for (const uint64_t mark : {marks.member_since, marks.confirmed, marks.confirmed, marks.completed,
                               marks.completed_layout}) {
     AppendU64(&value, mark);
   }

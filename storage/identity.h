@@ -17,7 +17,7 @@
 //   upgraded          written by version 0.2, and ignored
 //   common-format     the newest format that may be written (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/quorum/actor_lease.h)
-//   removals          five u64 (model/record/removal_marks.h); may be missing
+//   removals          five u64 (model/record/removal_marks.h), the third unused; may be missing
 //   witness/<actor>   a lease that another node announced (node/quorum/actor_lease.h)
 //   witness/<node>    the generation of a member's disk, or of this one
 //                     (node/quorum/disk_generation.h)

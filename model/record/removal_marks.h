@@ -9,8 +9,6 @@ namespace eddy {
 struct RemovalMarks {
   uint64_t member_since = 0;  // the node has been a member from this layout on; 0: not yet
   uint64_t confirmed = 0;     // the last round that it has agreed to
-  // The round that its records are as recent as. Less than `confirmed` while the node refills.
-  uint64_t copied = 0;
   // The last round that all members of this layout are known to have confirmed.
   uint64_t completed = 0;
   uint64_t completed_layout = 0;

@@ -205,18 +205,6 @@ void AntiEntropy::Mend(MonotonicTime now, uint32_t partition) {
   }
 }
 
-void AntiEntropy::MendFrom(MonotonicTime now, ring::RegionMask regions) {
-  if (std::exchange(mends_from_, regions) == regions) return;
-  for (size_t index = 0; index < tasks_.size(); ++index) {
-    if (tasks_[index].far && Mends(tasks_[index])) Hasten(index, now);
-  }
-}
-
-void AntiEntropy::EndMend(uint32_t partition) {
-  mending_.erase(partition);
-  if (mending_.empty()) mends_from_ = 0;
-}
-
 AntiEntropy::Copied AntiEntropy::Copy(MonotonicTime now, uint32_t partition, MonotonicTime since) {
   const auto tasks = std::ranges::equal_range(tasks_, partition, {}, &Task::partition);
   const auto lacks = [&](const Task& task) { return !task.far && task.levelled_at < since; };

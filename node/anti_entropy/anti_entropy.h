@@ -86,10 +86,7 @@ class AntiEntropy {
   // This replica has lost something of the partition: every other owner, whoever begins otherwise,
   // is compared with from now on, until all that it had has come.
   void Mend(MonotonicTime now, uint32_t partition);
-  // The other owners in this region have lost the same, so the partitions that are being mended
-  // are also compared with their owners in these regions.
-  void MendFrom(MonotonicTime now, ring::RegionMask regions);
-  void EndMend(uint32_t partition);
+  void EndMend(uint32_t partition) { mending_.erase(partition); }
   bool IsMending(uint32_t partition) const { return mending_.contains(partition); }
   enum class Mended : uint8_t { kNotYet, kLevel, kNobodyElse };
   // Requires Mend before.
@@ -192,9 +189,7 @@ class AntiEntropy {
   size_t FillingExchangesMax() const;
   // Adds the sources among these tasks that are no sources any more to `finished_`.
   void NoteFinishedFills(std::span<const Task> before);
-  bool Mends(const Task& task) const {
-    return (!task.far || ring::HasRegion(mends_from_, *task.far)) && IsMending(task.partition);
-  }
+  bool Mends(const Task& task) const { return !task.far && IsMending(task.partition); }
   bool IsMended(const Task& task) const {
     std::optional<MonotonicTime> from;
     if (task.far) from = catching_up_[task.far->value];
@@ -224,7 +219,6 @@ class AntiEntropy {
   std::optional<MonotonicTime> filling_since_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> catching_up_;  // since when
   ring::RegionMask paused_ = 0;
-  ring::RegionMask mends_from_ = 0;  // until nothing is being mended
 };
 
 }  // namespace eddy::node

@@ -24,4 +24,9 @@ inline bool IsOfCluster(const wire::PeerMessage& message) {
   return kTable[message.index()];
 }
 
+inline bool IsGossip(const wire::PeerMessage& message) {
+  return std::holds_alternative<wire::GossipPacket>(message) ||
+         std::holds_alternative<wire::GossipState>(message);
+}
+
 }  // namespace eddy::cluster

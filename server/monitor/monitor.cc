@@ -212,7 +212,25 @@ void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& droppe
   if (rules) disk_.NoteUnrepairable(FindUnrepairable(*rules, node.id(), dropped));
 }
 
+void Monitor::CheckMissedRemoval() {
+  const node::Node& node = parts_.shard.node();
+  const bool has_missed = node.health_figures().has_missed_removal;
+  if (std::exchange(has_missed_removal_, has_missed) == has_missed) return;
+  std::string_view reason;
+  const bool is_stopped = has_missed && !node.Ready(&reason);
+  const std::string kind = is_stopped ? "missed_removal" : "serves_again";
+  const std::string text =
+      is_stopped
+          ? fmt::format("serves nothing: {}", reason)
+          : "serves again, because no member claims a removal of tombstones that it has missed";
+  events_.Note(kind, text);
+  context_.limited_log.Log(context_.monotonic(), kind,
+                           is_stopped ? LogLevel::kError : LogLevel::kInfo, "this node " + text);
+}
+
 void Monitor::CheckOutdatedDisk() {
+  CheckMissedRemoval();
+  if (has_missed_removal_) return;
   const bool is_outdated = parts_.shard.node().health_figures().has_outdated_disk;
   if (std::exchange(has_outdated_disk_, is_outdated) == is_outdated) return;
   const std::string kind = is_outdated ? "outdated_disk" : "caught_up";
@@ -398,6 +416,8 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_tree_build_slot", ring::SlotOf(ring::Token{trees.token}));
   add("now_tree_build_percent", (trees.token << ring::kSlotBits) / (UINT64_MAX / 100));
   add("now_outdated_disk", health.has_outdated_disk ? 1 : 0);
+  add("now_missed_removal", health.has_missed_removal ? 1 : 0);
+  add("now_removal_round", health.removal_round);
   add("now_common_format", parts_.cluster.common_format());
   add("now_newest_format", storage::kFormatVersion);
   add("now_upgrade_held", parts_.cluster.IsUpgradeHeld() ? 1 : 0);

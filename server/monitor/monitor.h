@@ -78,6 +78,7 @@ class Monitor {
   void ReclaimSpace(MonotonicTime now);
   // `dropped`: as for FindUnrepairable.
   void CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped);
+  void CheckMissedRemoval();
   void CheckOutdatedDisk();
   void UpdateWriteRefusal();
   std::vector<wire::Counter> Counters() const;
@@ -97,6 +98,7 @@ class Monitor {
   ReadinessLog readiness_;
   Refusals refusals_;
   RequestHistory request_history_;
+  bool has_missed_removal_ = false;
   bool has_outdated_disk_ = false;
   uint64_t memory_returns_ = 0;
   // Samples in which the engine took no writes although there was space. Refused writes are not

@@ -59,8 +59,8 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs, uint32_t com
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,
                 fmt::format("node {} and node {} are of two clusters, both named '{}', that were "
-                            "bootstrapped separately: empty the data directories of the unwanted "
-                            "cluster, and start its nodes with the seeds of the other",
+                            "bootstrapped separately: start the nodes of the unwanted cluster on "
+                            "new data directories, with the seeds of the other",
                             own.node_name, theirs.node_name, own.cluster));
   }
   return {};

@@ -40,6 +40,9 @@ void Cluster::EnterPhase(Phase phase, Duration at_most) {
     if (node->has_misjudged_disk()) {
       checker_.Fail(fmt::format("{} has taken its disk for an old snapshot", node->name()));
     }
+    if (node->has_missed_removal() && std::ranges::none_of(nodes_, &SimNode::has_restored_disk)) {
+      checker_.Fail(fmt::format("{} has missed a removal, although no disk is old", node->name()));
+    }
     if (!node->ChunksAreSummarized()) {
       checker_.Fail(fmt::format("{} keeps a chunk without its summary", node->name()));
     }

@@ -254,12 +254,29 @@ bool Faults::TakeSnapshot(NodeIndex node) {
   return true;
 }
 
+void Faults::RollBack(Active active) {
+  SimNode& node = target_->node(active.node);
+  if (!active.is_on_snapshot) {
+    SwapDisk(active.node);
+    active.is_on_snapshot = true;
+    if (!healed_) return Hold(active, milliseconds(random_.Between(500, 3'000)));
+  }
+  // A node that has missed a removal of tombstones waits for its operator.
+  if (node.LacksRoundOf(*snapshot_)) SwapDisk(active.node);
+  snapshot_.reset();
+}
+
+void Faults::SwapDisk(NodeIndex index) {
+  target_->TakeDown(index, Fault::kRollback);
+  SimNode& node = target_->node(index);
+  node.RestoreDisk(std::exchange(*snapshot_, node.CopyDisk()));
+  target_->BringUp(index);
+}
+
 void Faults::Undo(const Active& active) {
   switch (active.fault) {
     case Fault::kRollback:
-      target_->TakeDown(active.node, Fault::kRollback);
-      target_->node(active.node).RestoreDisk(*std::exchange(snapshot_, std::nullopt));
-      return target_->BringUp(active.node);
+      return RollBack(active);
     case Fault::kSplit:
     case Fault::kZone:
       return SetSplit(active, false);

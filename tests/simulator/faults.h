@@ -66,10 +66,11 @@ class Faults {
     Fault fault;
     NodeIndex node;
     NodeIndex peer;
-    uint64_t group = 0;   // kSplit, and faults that take nodes down: a bit a node
-    uint64_t bridge = 0;  // kSplit: two nodes whose link stays
-    Duration slowed{};    // kClog, kSlowNode
-    uint32_t waited = 0;  // kRolling: for this node
+    uint64_t group = 0;           // kSplit, and faults that take nodes down: a bit a node
+    uint64_t bridge = 0;          // kSplit: two nodes whose link stays
+    Duration slowed{};            // kClog, kSlowNode
+    uint32_t waited = 0;          // kRolling: for this node
+    bool is_on_snapshot = false;  // kRollback: `snapshot_` is the newer disk by now
   };
 
   void ScheduleNext(Fault fault);
@@ -78,6 +79,9 @@ class Faults {
   bool TakeDownOne(Active* active);
   // Kills the node, copies its disk and starts it again. Undo puts the copy back.
   bool TakeSnapshot(NodeIndex node);
+  // Starts the node on its snapshot, and later on its newer disk if the snapshot is too old.
+  void RollBack(Active active);
+  void SwapDisk(NodeIndex index);
   void Undo(const Active& active);
   // In a quarter of the runs with regions, a split puts the first region and one node of another
   // on one side. That node keeps its link to one neighbour, so it still hears most of its region.

@@ -294,8 +294,8 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("fence {} of n{} passed, and {} more", body.op, body.asker.low - 1,
                              body.more.size());
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
-          return fmt::format("removal rounds: confirmed {}, copied {}, completed {}",
-                             body.marks.confirmed, body.marks.copied, body.marks.completed);
+          return fmt::format("removal rounds: confirmed {}, completed {}", body.marks.confirmed,
+                             body.marks.completed);
         } else if constexpr (std::is_same_v<Body, wire::MoveNotice>) {
           return fmt::format("moves: drained {}, fenced {}, copied {} for layout {}", body.drained,
                              body.fenced, fmt::join(body.copied, ","), body.target);

@@ -421,7 +421,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 37:
       return LagRequest{op, random->Chance(1, 2), std::vector<NodeId>(op % 3, NodeId{1, op})};
     case 39:
-      return RemovalNotice{op, {op % 7, op % 11, op % 13, op % 17, op % 19}, op % 2 == 0};
+      return RemovalNotice{op, {op % 7, op % 11, op % 17, op % 19}, op % 2 == 0};
     case 41:
       return MoveNotice{op,
                         static_cast<uint32_t>(op % 7),

@@ -91,7 +91,8 @@ Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& 
 
 Offset<flat::RemovalNotice> ToBody(FlatBufferBuilder* builder, const RemovalNotice& notice) {
   const RemovalMarks& marks = notice.marks;
-  return flat::CreateRemovalNotice(*builder, marks.member_since, marks.confirmed, marks.copied,
+  // Only version 0.6 reads the third field, as the round that the records are as recent as.
+  return flat::CreateRemovalNotice(*builder, marks.member_since, marks.confirmed, marks.confirmed,
                                    marks.completed, marks.completed_layout, notice.wants_reply);
 }
 
@@ -274,7 +275,6 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat) {
   return RemovalNotice{.op = op,
                        .marks = {.member_since = flat.member_since(),
                                  .confirmed = flat.confirmed(),
-                                 .copied = flat.copied(),
                                  .completed = flat.completed(),
                                  .completed_layout = flat.completed_layout()},
                        .wants_reply = flat.wants_reply()};

@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
+#include "ring/machine.h"
 #include "ring/partition.h"
 #include "server/insight/doctor/doctor_outages.h"
 #include "server/insight/doctor/doctor_regions.h"
@@ -114,6 +115,57 @@ std::string ZoneToPropose(std::map<std::string, uint64_t> weight_of_zone) {
   }
 }
 
+bool HasMissedRemoval(const NodeFacts& node) {
+  return CounterOf(node.view, "now_missed_removal") > 0U;
+}
+
+// Nothing tells an old disk from one with another history, so no advice gives up a directory.
+void ExamineMissedRemovals(Diagnosis* diagnosis) {
+  const auto round_of = [](const NodeFacts& node) {
+    return CounterOf(node.view, "now_removal_round").value_or(0);
+  };
+  const auto add = [](const NodeFacts& node, std::vector<std::string>* machines) {
+    const std::string machine(ring::MachineOf(node.view.member.name));
+    if (std::ranges::count(*machines, machine) == 0) machines->push_back(machine);
+  };
+  std::vector<std::string> behind;
+  uint64_t known_round = 0;
+  std::string reason;
+  for (const NodeFacts& node : diagnosis->nodes() | std::views::filter(HasMissedRemoval)) {
+    add(node, &behind);
+    known_round = std::max(known_round, round_of(node));
+    reason = node.view.status->reason;
+  }
+  if (behind.empty()) return;
+  std::vector<std::string> ahead;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!HasMissedRemoval(node) && round_of(node) > known_round) add(node, &ahead);
+  }
+  const std::string stopped =
+      fmt::format("{} {} nothing", Listed(behind), behind.size() == 1 ? "serves" : "serve");
+  if (behind.size() == 1 && ahead.size() > 1) {
+    return diagnosis->Problem(
+        fmt::format("{}, because it runs on a snapshot or copy that has missed a removal of "
+                    "tombstones, and could bring deleted keys back",
+                    stopped),
+        {"start it on its newer data directory. If that is gone, keep this one, and start the "
+         "node on a new directory with --replace {}; writes that only this node had are then lost",
+         behind.front()});
+  }
+  // A copy on an address of its own is not asked, but the nodes know its name.
+  const std::string claimant = ahead.empty() ? "that node" : Listed(ahead);
+  diagnosis->Problem(
+      ahead.empty()
+          ? fmt::format("{}: {}", stopped, reason)
+          : fmt::format("{}, because {} {} a later removal of tombstones. Either side may run on "
+                        "a snapshot or copy",
+                        stopped, claimant, ahead.size() == 1 ? "claims" : "claim"),
+      {"keep all data directories. If the copy is on {}, as after a recovery drill, stop it, and "
+       "the others serve again. Otherwise start {} on newer directories, or stop all nodes and "
+       "restore all their directories into a new cluster with 'eddyctl backup restore'",
+       claimant, Listed(behind)});
+}
+
 }  // namespace
 
 void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
@@ -146,6 +198,8 @@ void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
           askers.contains(member.name) || (status && status->name == member.name);
       diagnosis->Problem(fmt::format("{}: {}", member.name, cause),
                          AdviseOnOutage(node.view, has_namesake, diagnosis->nodes(), rules));
+    } else if (HasMissedRemoval(node)) {
+      continue;  // one finding names all of them
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");
@@ -164,23 +218,17 @@ void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
 }
 
 void ExamineCopiedDirectories(Diagnosis* diagnosis) {
+  ExamineMissedRemovals(diagnosis);
   std::map<std::string, std::string> copies;  // their hosts, by name
   for (const NodeFacts& node : diagnosis->nodes()) {
     const std::string& name = node.view.member.name;
+    if (HasMissedRemoval(node)) continue;
     if (CounterOf(node.view, "now_outdated_disk") > 0U) {
       diagnosis->Problem(fmt::format("{} runs on an old snapshot or copy of its data directory, "
                                      "and does not vote until it has caught up",
                                      name),
                          "it catches up by itself once all other replicas are up: start them, or "
                          "replace those that are lost");
-    } else if (const auto discarded = CounterOf(node.view, "outdated_records_discarded");
-               discarded > 0U) {
-      diagnosis->Warning(
-          fmt::format("{} ran on an old snapshot or copy of its data directory, which could have "
-                      "brought deleted keys back. It has discarded its {} records, and has "
-                      "refilled from the other replicas",
-                      name, FormatCount(*discarded)),
-          "writes that only this node had are lost; its next restart clears this warning");
     } else if (CounterOf(node.view, "outdated_disks_found") > 0U) {
       diagnosis->Warning(
           fmt::format("{} ran on an old snapshot or copy of its data directory, and has caught up",
@@ -195,8 +243,8 @@ void ExamineCopiedDirectories(Diagnosis* diagnosis) {
   for (const auto& [name, host] : copies) {
     diagnosis->Problem(
         fmt::format("a second copy of {} runs at {}, and the members refuse it", name, host),
-        "stop the process that started later; to add it as a node, give it an empty data directory "
-        "and a name of its own");
+        "stop the process that runs on the copy, and keep both data directories. If the refused "
+        "one is the original, restart it afterwards");
   }
 }
 
@@ -218,8 +266,8 @@ void ExamineClusters(Diagnosis* diagnosis, std::string&) {
                   "the two do not share data",
                   Listed(names), names.size() == 1 ? "belongs" : "belong"),
       {"inspect the other cluster with '{}' and decide which one to keep; save any data that only "
-       "the other one has with '{}'; then stop its nodes, empty their data directories and start "
-       "them with the seeds of the cluster you keep (add --replace NAME if it has a member of the "
+       "the other one has with '{}'; then stop its nodes, and start them on new data directories "
+       "with the seeds of the cluster you keep (add --replace NAME if it has a member of the "
        "same name)",
        Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
 }

@@ -73,7 +73,7 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
                       "the two do not share data. 'eddyctl doctor' says what to do.",
                       view.member.name));
     }
-    if (CounterOf(view, "now_outdated_disk") > 0U) {
+    if (CounterOf(view, "now_outdated_disk") > CounterOf(view, "now_missed_removal").value_or(0)) {
       health->advice.push_back(
           fmt::format("{} runs on an old snapshot of its disk. It neither votes nor serves reads "
                       "until it has caught up, which needs all other replicas to be up.",

@@ -1,4 +1,4 @@
-"""A region that starts from an old snapshot refills from another one, and brings no deleted key back."""
+"""A region that starts from an old snapshot serves nothing, and brings no deleted key back."""
 
 import shutil
 import unittest
@@ -8,7 +8,7 @@ from harness import wait_until
 
 
 class OldRegionTest(regions_test.RegionsCase):
-    def test_a_region_on_an_old_disk_refills_from_the_other(self):
+    def test_a_region_on_an_old_disk_waits_for_its_newer_disk(self):
         self.start(("eu", "us"), {"EDDY_PARTITIONS": "16"}, verdict="DEGRADED")
         self.assert_refused(self.eu, "its replicas are in one zone", "bucket", "create", "orders", "w_zones=2")
         # The tombstones of a cache are removed within seconds.
@@ -26,10 +26,13 @@ class OldRegionTest(regions_test.RegionsCase):
         wait_until(lambda: self.eu.counter("tombstones_reaped") > 0, "the tombstone to be removed", regions_test.SECONDS)
 
         self.us.stop()
-        shutil.rmtree(self.us.directory)
-        shutil.move(snapshot, self.us.directory)
+        newer, self.us.directory = self.us.directory, snapshot
+        self.us.start()
+        wait_until(lambda: "missed a removal of tombstones" in self.us.log(), "the old region to stop serving")
+        self.assertFalse(self.us.is_ready())
+        self.us.stop()
+        self.us.directory = newer
         self.us.restart()
-        wait_until(lambda: b"It has discarded its" in b" ".join(self.eu.ctl("doctor").stdout.split()), "doctor to report the refill")
         for node in (self.us, self.eu):
             with node.resp() as client:
                 self.assertEqual(client.ask("EDDY.GET", "sessions", "kept")[1], [b"v"])

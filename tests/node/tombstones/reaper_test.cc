@@ -653,7 +653,10 @@ TEST_F(ReaperTest, NoRecordIsTakenFromAMemberWithAnOldDisk) {
   bench_.Receive(Bench::Peer(2),
                  wire::QuietRequest{.op = 70, .version = 1, .fence = true, .removal_round = 5});
   Step();
-  tell(2, {.member_since = 1, .confirmed = 5, .completed = 5, .completed_layout = 1});
+  for (const uint64_t peer : {2U, 3U}) {
+    bench_.Receive(Bench::Peer(peer), wire::FencePassed{.op = 70, .asker = Bench::Peer(2)});
+  }
+  Step();
   const std::string key = KeyLedHere("deleted");
   tell(3, {.member_since = 1, .confirmed = 4});
   Hold(key, RecordOf(6, 1, "v"));

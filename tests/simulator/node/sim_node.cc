@@ -487,6 +487,7 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
+    if (!cluster::IsGossip(message) && node_->Distrusts(from)) return;
     cluster_->Receive(MachineNow(), from, std::move(message));
     if (layouts() != nullptr && cluster_->common_format() < admitted_at) {
       setting_.listener->CheckerFailed(
@@ -511,6 +512,11 @@ void SimNode::ReceiveDatagram(const gossip::Address& from, std::string_view byte
 
 void SimNode::PeerUp(NodeId peer) {
   CHECK(running());
+  if (const auto greeting = node_->GreetingFor(peer)) {
+    wire::PeerMessage message = *greeting;
+    if (PlantInSend(peer, &message))
+      setting_.listener->Sent(setting_.index, peer, std::move(message));
+  }
   cluster_->PeerUp(MachineNow(), peer);
   Now now = ProcessNow();
   // Not at the start, because a leader notice cannot carry a negative clock.
@@ -564,7 +570,7 @@ void SimNode::OnEvent(const Event& event) {
       if (tables_) tables_->service().Tick();
       stream_bugs_->SetTicking(false);
       CheckTables();
-      has_misjudged_disk_ |= node_->health_figures().has_outdated_disk && !has_restored_disk_;
+      CheckOldDisk();
       return Perform();
     case Event::Kind::kStoreTurn:
       return StoreTurn();

@@ -248,6 +248,11 @@ class SimNode {
   bool HintsAreCounted();
   // Whether it has ever taken its disk for an old copy, although none was put back.
   bool has_misjudged_disk() const { return has_misjudged_disk_; }
+  bool has_restored_disk() const { return has_restored_disk_; }
+  // Whether it has ever stopped serving for a removal of tombstones that it seemed to have missed.
+  bool has_missed_removal() const { return has_missed_removal_; }
+  // Whether the other disk has confirmed a later round of removal than its own.
+  bool LacksRoundOf(const storage::MemoryEngine& other) const;
   // Whether each chunk has the summary of what it holds, if the store says that all have one.
   bool ChunksAreSummarized();
   bool HoldsTombstones();
@@ -316,6 +321,8 @@ class SimNode {
   void TickAdmin();
   void ArmTick();
   void CheckTables();
+  // A node that is behind a removal of tombstones keeps all its values.
+  void CheckOldDisk();
   // Why the store refuses what needs room; nullopt: there is some.
   std::optional<Error> NoRoom() const;
   void CheckHints(const std::map<NodeId, storage::HintUsage>& before);
@@ -373,6 +380,8 @@ class SimNode {
   std::unique_ptr<SimUndo> undo_;  // null: the plan does not rewind
   bool has_restored_disk_ = false;
   bool has_misjudged_disk_ = false;
+  bool has_missed_removal_ = false;
+  std::optional<std::vector<std::string>> kept_while_behind_;  // keys of its values
   Clock clock_;
   std::chrono::milliseconds skew_{};  // of its wall clock besides
   bool disk_slow_ = false;

@@ -10,6 +10,7 @@
 
 #include <fmt/core.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "storage/features/chunk_summaries.h"
 #include "storage/features/voted/outcomes.h"
@@ -102,6 +103,46 @@ void SimNode::RestoreDisk(storage::MemoryEngine disk) {
   CHECK(!running());
   engine_ = std::move(disk);
   has_restored_disk_ = true;
+  kept_while_behind_.reset();
+}
+
+bool SimNode::LacksRoundOf(const storage::MemoryEngine& other) const {
+  const auto confirmed = [](const storage::MemoryEngine& disk) -> uint64_t {
+    const std::string* const row = disk.Peek(storage::Space::kMeta, storage::RemovalsRowKey());
+    return row == nullptr ? 0 : ByteReader(std::string_view(*row).substr(sizeof(uint64_t))).U64();
+  };
+  return confirmed(engine_) < confirmed(other);
+}
+
+void SimNode::CheckOldDisk() {
+  const node::HealthFigures health = node_->health_figures();
+  if (!health.has_missed_removal) {
+    has_misjudged_disk_ |= health.has_outdated_disk && !has_restored_disk_;
+    kept_while_behind_.reset();
+    return;
+  }
+  has_missed_removal_ = true;
+  if (!kept_while_behind_) {
+    ScanAll(
+        storage::Space::kData, [&] { kept_while_behind_.emplace(); },
+        [&](std::string_view key, std::string_view stored) {
+          std::string record(stored);
+          if (!storage::IsSummaryKey(key) && storage::UnsealRecord(key, &record).has_value() &&
+              !storage::DecodeRecord(record)->IsTombstone()) {
+            kept_while_behind_->emplace_back(key);
+          }
+          return true;
+        });
+  }
+  for (const std::string& key : *kept_while_behind_) {
+    if (setting_.bug == PlantedBug::kOldDiskDiscards) {
+      static_cast<void>(
+          engine_.Write({{storage::Space::kData, key, std::nullopt}}, storage::Logging::kLogged));
+    }
+    if (engine_.Peek(storage::Space::kData, key) != nullptr) continue;
+    return setting_.listener->CheckerFailed(setting_.index,
+                                            "has deleted a value while it was behind");
+  }
 }
 
 void SimNode::Forget(const std::string& key) {

@@ -241,14 +241,6 @@ TEST(PinnedSeeds, CountNoZoneThatTheCoordinatorsOwnHintWillLeave) {
   EXPECT_EQ(RunSeed(799'611'017).violation, "");
 }
 
-TEST(PinnedSeeds, RecogniseAnOldDiskWhoseFirstMessageIsAFence) {
-  EXPECT_EQ(RunSeed(799'611'031).violation, "");
-}
-
-TEST(PinnedSeeds, DiscardAllOfASnapshotThatWasTakenWhileItsNodeWasBehind) {
-  EXPECT_EQ(RunSeed(799'810'395).violation, "");
-}
-
 TEST(PinnedSeeds, KeepDbSizeSerialWhenTheLeaderIsOverloaded) {
   RunOptions options;
   options.plan.seed = 799'840'633;

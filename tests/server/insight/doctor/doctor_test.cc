@@ -194,11 +194,19 @@ TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
   EXPECT_EQ(worst, Weight::kProblem);
 }
 
-TEST(Doctor, SaysThatAnOldCopyWasDiscarded) {
+TEST(Doctor, NamesTheNodeThatClaimsARemovalWhichSeveralHaveMissed) {
   std::vector<NodeFacts> nodes = GoodNodes();
-  nodes[1].view.status->counters = {{"outdated_disks_found", 1},
-                                    {"outdated_records_discarded", 600}};
-  EXPECT_THAT(Complaints(nodes, "nodes"), HasSubstr("It has discarded its 600 records"));
+  const auto stop = [&](size_t index) {
+    nodes[index].view.status->ready = false;
+    nodes[index].view.status->counters = {{"now_missed_removal", 1}, {"now_outdated_disk", 1}};
+  };
+  for (NodeFacts& node : nodes) node.view.status->counters = {{"now_removal_round", 5}};
+  stop(1);
+  EXPECT_THAT(Complaints(nodes, "nodes"), HasSubstr("n2 serves nothing, because it runs on a"));
+  stop(0);
+  const std::string said = Complaints(nodes, "nodes");
+  EXPECT_THAT(said, HasSubstr("n1 and n2 serve nothing, because n3 claims a later removal"));
+  EXPECT_THAT(said, testing::Not(HasSubstr("catches up")));
 }
 
 TEST(Doctor, ReportsFailingTreeBuildsAndACostlySearchForGarbage) {
