@@ -95,7 +95,7 @@ eddy_library(eddy_server
           store/reader_pool.cc service_manager.cc shard.cc monitor/metrics/slow_operations.cc store/store_runner.cc store/sync_thread.cc
           watchdog.cc
           store/cache_limits.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
-          net/exposure.cc peers/peer_network.cc net/tls_gates.cc
+          net/exposure.cc peers/peer_network.cc peers/stored_addresses.cc net/tls_gates.cc
           peers/busy_beacon.cc
           admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc
           admin/changes/admin_cancel.cc admin/changes/bucket_moves.cc admin/changes/change_gate.cc admin/changes/change_judge.cc

@@ -13,6 +13,7 @@ void PeerTransport::TickDials(MonotonicTime now) {
   for (auto& [id, link] : links_) {
     Target& target = link.target;
     if (!target.is_member || link.connection != nullptr || target.dialling) continue;
+    if (target.host.empty()) continue;
     const bool ours = Smaller(id) || now >= std::max(link.down_since, *began_at_) +
                                                 options_.dial_out_of_turn_after;
     if (ours && now >= target.dial_at && !IsTakenByStranger(target)) Dial(&target, {}, now);
@@ -37,7 +38,8 @@ void PeerTransport::TickDials(MonotonicTime now) {
                       (member->connection != nullptr || member->target.HasAddressOf(seed)))) {
       continue;
     }
-    const bool is_first = i < options_.seeds_dialled && member == nullptr;
+    const bool is_first =
+        i < options_.seeds_dialled && (member == nullptr || member->target.host.empty());
     if (is_first || now >= *began_at_ + options_.dial_out_of_turn_after) Dial(&seed, {}, now);
   }
 }
@@ -123,10 +125,11 @@ const PeerTransport::Link* PeerTransport::MemberOf(const Target& seed) const {
 void PeerTransport::DialFailed(Target* target, std::string_view why) {
   target->dialling = false;
   if (closing_ || target->path.has_preamble()) return;
-  if (target->is_seed && members_ > 0) {
+  const Link* const member = target->is_seed ? MemberOf(*target) : nullptr;
+  if (target->is_seed && members_ > 0 && (member == nullptr || !member->target.host.empty())) {
     // A member is dialled as such, too, and whoever is none is not missed: it has left, or never
     // came.
-    if (target->told || MemberOf(*target) != nullptr) return;
+    if (target->told || member != nullptr) return;
     target->told = true;
     log_.Log(handler_->clock(), fmt::format("dial {}", target->name), LogLevel::kWarning,
              fmt::format("{} at {} port {} is a seed, but is not a member and cannot be reached: "

@@ -36,6 +36,7 @@ PeerOptions TransportOptionsOf(const Config& config, const PeerNetwork::Options&
 
 PeerNetwork::PeerNetwork(const ProcessContext& context, const Options& options, Random random)
     : clock_(context.clock),
+      log_(context.log),
       tls_(*options.tls),
       transport_(context.loop, TransportOptionsOf(context.config, options, seal_), options.handler,
                  &context.log, random),
@@ -43,6 +44,7 @@ PeerNetwork::PeerNetwork(const ProcessContext& context, const Options& options, 
           context.loop, gossip::Address{context.config.listen, *context.config.peer},
           [this](const gossip::Address& from, std::string_view bytes) { OnDatagram(from, bytes); },
           [this] { return clock_.Read().monotonic; }, &transport_.resolver(), options.faults),
+      addresses_(context.config.engine == EngineKind::kMemory ? "" : context.config.data_dir),
       last_round_(options.last_round),
       on_busy_(options.on_busy),
       on_script_(options.on_script) {}
@@ -57,6 +59,17 @@ void PeerNetwork::Serve(NodeId self, cluster::Cluster* cluster) {
   cluster_ = cluster;
   transport_.SetSelf(self);
   transport_.SetStart(clock_.ReadOwn().wall);
+  if (const ring::LayoutHistory* const layouts = cluster->layouts()) {
+    const std::vector<ring::Member>& members = layouts->newest().members();
+    if (const Status noted = addresses_.NoteStart(members, self, transport_); !noted) {
+      log_.Log(LogLevel::kWarning, noted.error().text);
+    }
+    if (!addresses_.are_trusted() && members.size() > 1) {
+      log_.Log(LogLevel::kWarning,
+               "this node has a new address, so its data directory may be a copy: it looks for the "
+               "members only through its seeds, which must name one that runs");
+    }
+  }
   FollowLayouts();
 }
 
@@ -64,6 +77,9 @@ void PeerNetwork::Tick(MonotonicTime now) {
   transport_.Tick(now);
   gossip_.Tick(now);
   if (now >= aim_at_) AimBeacon(now);
+  if (!addresses_.are_trusted() && cluster_->layouts() != nullptr) {
+    addresses_.Review(cluster_->layouts()->newest().members(), transport_);
+  }
 }
 
 void PeerNetwork::AimBeacon(MonotonicTime now) {
@@ -73,7 +89,7 @@ void PeerNetwork::AimBeacon(MonotonicTime now) {
   std::vector<sockaddr_storage> members;
   for (const ring::Member& member : layouts->newest().members()) {
     const ring::Doors* const doors = transport_.DoorsOf(member.id);
-    if (doors == nullptr || member.id == self_) continue;
+    if (doors == nullptr || doors->host.empty() || member.id == self_) continue;
     if (const auto address = gossip_.AddressOf({doors->host, doors->peer})) {
       members.push_back(*address);
     }
@@ -104,7 +120,8 @@ void PeerNetwork::FollowLayouts() {
   const uint64_t changes = cluster_->layout_changes();
   if (std::exchange(layouts_seen_, changes) == changes && changes != 0) return;
   const ring::LayoutHistory* layouts = cluster_->layouts();
-  if (layouts != nullptr) transport_.SetCluster(layouts->origin(), layouts->newest().members());
+  if (layouts == nullptr) return;
+  transport_.SetCluster(layouts->origin(), addresses_.Usable(layouts->newest().members()));
 }
 
 void PeerNetwork::Follow(const gossip::Event& sighting) {

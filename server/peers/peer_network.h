@@ -17,6 +17,7 @@
 #include "server/peers/busy_beacon.h"
 #include "server/peers/gossip_door.h"
 #include "server/peers/peer_transport.h"
+#include "server/peers/stored_addresses.h"
 #include "server/process_context.h"
 #include "wire/tls/datagram.h"
 
@@ -70,10 +71,12 @@ class PeerNetwork {
   void AimBeacon(MonotonicTime now);
 
   TurnClock& clock_;
+  LogSink& log_;
   const TlsGate& tls_;
   tls::DatagramSeal seal_;
   PeerTransport transport_;
   GossipDoor gossip_;
+  StoredAddresses addresses_;
   const BusyBeacon::LastRound last_round_;
   const std::function<void(NodeId)> on_busy_;
   const std::function<void(MonotonicTime)> on_script_;

@@ -240,7 +240,8 @@ void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& m
     link.target.is_member = true;
     ++members_;
     // An address that gossip has brought since is newer.
-    if (std::exchange(link.listed, member.doors) == member.doors) continue;
+    if (member.doors.host.empty() || std::exchange(link.listed, member.doors) == member.doors)
+      continue;
     const bool moved =
         link.target.host != member.doors.host || link.target.port != member.doors.peer;
     link.target.host = member.doors.host;
@@ -621,6 +622,10 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
   link.out.Reset();
   link.in.Reset();
   link.doors = theirs.doors;
+  if (link.target.host.empty()) {
+    link.target.host = theirs.doors.host;
+    link.target.port = theirs.doors.peer;
+  }
   link.announced = theirs.announced;
   link.gossip_key = connection->sealed() ? theirs.gossip_key : "";
   link.format = wire::FormatReadBy(theirs.software);

@@ -136,7 +136,7 @@ class PeerTransport final : private TunnelHost {
   // From now on, each peer learns the current tick before any message. `clock` outlives all sends.
   void SendTicksOf(const storage::HistoryClock* clock) { history_ = clock; }
   // The cluster that it belongs to from now on (ring/layout.h, origin), and its members, this node
-  // included or not.
+  // included or not. A member without a host is not dialled until its address has been learnt.
   void SetCluster(Digest origin, const std::vector<ring::Member>& members);
   // Refuses peers that do not read this format, including those that are connected.
   void RequireFormat(uint32_t common_format);
