@@ -34,6 +34,7 @@ constexpr std::string_view kRowsFormatRow = "rows-format";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
 constexpr std::string_view kRemovalsRow = "removals";
+constexpr std::string_view kAgreedTimeRow = "agreed-time";
 constexpr std::string_view kWitnessRows = "witness/";
 constexpr std::string_view kWitnessRowsEnd = "witness0";  // '0' follows '/'
 
@@ -297,18 +298,21 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     }
     std::string round_floor;
     std::string removals;
+    std::string agreed_time;
     for (const auto& [row, value] :
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),
           std::pair(kLayoutLogRow, &identity.layout_log),
           std::pair(kCommonFormatRow, &identity.common_format),
-          std::pair(kRoundFloorRow, &round_floor), std::pair(kRemovalsRow, &removals)}) {
+          std::pair(kRoundFloorRow, &round_floor), std::pair(kRemovalsRow, &removals),
+          std::pair(kAgreedTimeRow, &agreed_time)}) {
       Result<std::optional<std::string>> stored = ReadRow(engine, row);
       if (!stored.has_value()) return std::unexpected(stored.error());
       *value = std::move(*stored).value_or("");
     }
     identity.round_floor = ByteReader(round_floor).U64();
     identity.removals = DecodeRemovals(removals);
+    identity.agreed_time = WallTime(WallTime::duration(ByteReader(agreed_time).U64()));
     const Result<std::optional<uint64_t>> read = ReadClean(engine);
     if (!read.has_value()) return std::unexpected(read.error());
     clean = *read;
@@ -442,6 +446,12 @@ std::string RoundFloorRowValue(uint64_t floor) {
   std::string value;
   AppendU64(&value, floor);
   return Sealed(kRoundFloorRow, std::move(value));
+}
+std::string AgreedTimeRowKey() { return std::string(kAgreedTimeRow); }
+std::string AgreedTimeRowValue(WallTime time) {
+  std::string value;
+  AppendU64(&value, static_cast<uint64_t>(time.time_since_epoch().count()));
+  return Sealed(kAgreedTimeRow, std::move(value));
 }
 std::string RemovalsRowKey() { return std::string(kRemovalsRow); }
 std::string RemovalsRowValue(const RemovalMarks& marks) {

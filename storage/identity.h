@@ -18,6 +18,7 @@
 //   common-format     the newest format that may be written (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/quorum/actor_lease.h)
 //   removals          five u64 (model/record/removal_marks.h), the third unused; may be missing
+//   agreed-time       u64: milliseconds since 1970 (node/cluster/cluster_clock.h); may be missing
 //   witness/<actor>   a lease that another node announced (node/quorum/actor_lease.h)
 //   witness/<node>    the generation of a member's disk, or of this one
 //                     (node/quorum/disk_generation.h)
@@ -39,6 +40,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/status.h"
+#include "base/time.h"
 #include "model/record/record.h"
 #include "model/record/removal_marks.h"
 #include "storage/damage.h"
@@ -177,6 +179,7 @@ struct Identity {
   ResendRows resend = {};
   OutboxRows outbox = {};
   RemovalMarks removals = {};
+  WallTime agreed_time = {};
 };
 
 // Whose a directory is to be.
@@ -235,6 +238,8 @@ std::string CommonFormatRowKey();
 std::string CommonFormatRowValue(std::string format);
 std::string RoundFloorRowKey();
 std::string RoundFloorRowValue(uint64_t floor);
+std::string AgreedTimeRowKey();
+std::string AgreedTimeRowValue(WallTime time);
 std::string RemovalsRowKey();
 std::string RemovalsRowValue(const RemovalMarks& marks);
 std::string FormatRowKey();

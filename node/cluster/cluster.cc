@@ -35,7 +35,7 @@ Cluster::Cluster(Options options, ring::Member self, const storage::Identity& id
                  Random random)
     : members_max_(options.swim.members_max),
       membership_(options, self, identity, random.Fork()),
-      gossiper_(options, self, random.Fork()),
+      gossiper_(options, self, identity.agreed_time, random.Fork()),
       format_(identity.common_format, options.newest_format),
       owes_hold_(options.hold_upgrade),
       is_newcomer_(!membership_.IsMember()) {
@@ -88,6 +88,7 @@ void Cluster::ReceivePacket(Now now, const gossip::Address& from, std::string_vi
 }
 
 void Cluster::Complete(Now now, const storage::StoreResult& result) {
+  if (result.id == kClockVerb) return;  // a later one follows anyway
   Context context = ContextAt(now);
   const bool written = result.record.has_value();
   const bool refused = !written && result.record.error().code == Code::kBusy;
@@ -120,6 +121,7 @@ void Cluster::Tick(Now now) {
   Context context = ContextAt(now);
   gossiper_.Tick(context);
   gossiper_.CompareClocks(now, layouts());
+  StoreAgreedTime(now);
   GoWhenEmptied(now);
   membership_.TendOrders(context, [this](NodeId member) {
     const gossip::MemberState* const known = swim() == nullptr ? nullptr : swim()->Find(member);
@@ -351,6 +353,18 @@ void Cluster::WriteRows() {
   }
   if (auto votes = membership_.NextRow(Membership::Row::kVotes)) {
     write(kVotesVerb, storage::VotesRowKey(), storage::VotesRowValue(*std::move(votes)));
+  }
+}
+
+void Cluster::StoreAgreedTime(Now now) {
+  constexpr uint32_t kFormatOfAgreedTime = 21;
+  // A single node has no other clock to use.
+  if (common_format() < kFormatOfAgreedTime || connected_.empty()) return;
+  if (const std::optional<WallTime> time = gossiper_.clock().TakeTimeToStore(now)) {
+    effects_.verbs.push_back(
+        storage::StoreVerb{.id = kClockVerb,
+                           .key = storage::AgreedTimeRowKey(),
+                           .action = storage::PutMetaVerb{storage::AgreedTimeRowValue(*time)}});
   }
 }
 

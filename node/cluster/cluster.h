@@ -43,9 +43,7 @@ class Cluster {
   // A datagram from any address; likewise.
   void ReceivePacket(Now now, const gossip::Address& from, std::string_view packet);
   // Whether a store verb of this id is one of the cluster's; and its result.
-  static constexpr bool IsMine(uint64_t verb) {
-    return verb >= kLayoutsVerb && verb <= kFormatVerb;
-  }
+  static constexpr bool IsMine(uint64_t verb) { return verb >= kLayoutsVerb && verb <= kClockVerb; }
   void Complete(Now now, const storage::StoreResult& result);
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
@@ -173,6 +171,7 @@ class Cluster {
   static constexpr uint64_t kSettingsVerb = kLayoutsVerb + 2;
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
   static constexpr uint64_t kFormatVerb = kLayoutsVerb + 4;
+  static constexpr uint64_t kClockVerb = kLayoutsVerb + 5;
 
   Context ContextAt(Now now) {
     return {now, connected_, counters_, effects_, format_.value(), IsUpgradeHeld()};
@@ -180,6 +179,7 @@ class Cluster {
   bool IsStranger(NodeId peer) const;
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();
+  void StoreAgreedTime(Now now);
   void Publish();
   void NoteAdmission();
   void UpdateFormat();

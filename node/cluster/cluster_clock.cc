@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -74,18 +75,42 @@ void ClusterClock::Update(Now now, const ring::Layout* layout, NodeId self) {
   }
   if (clocks.empty()) return;
   std::ranges::sort(clocks);
+  if (!floor_ && stored_ != WallTime()) floor_ = OffsetOf({now.monotonic, stored_});
   // Between two equal groups, the time that has counted so far wins. Without one the earlier time
   // does, because it expires nothing.
-  const Offset earlier = clocks[(clocks.size() - 1) / 2];
-  const Offset later = clocks[clocks.size() / 2];
-  const bool keeps_later = had_majority_ && AreWithin(kTolerance, later, *agreed_);
-  agreed_ = keeps_later ? later : earlier;
-  const auto agreeing = static_cast<size_t>(std::ranges::count_if(
-      clocks, [&](Offset clock) { return AreWithin(kTolerance, clock, *agreed_); }));
-  const bool has_majority = 2 * agreeing > machines.size();
-  had_majority_ |= has_majority;
+  const auto median = [this](std::span<const Offset> votes) {
+    const Offset later = votes[votes.size() / 2];
+    const bool keeps_later = had_majority_ && AreWithin(kTolerance, later, *agreed_);
+    return keeps_later ? later : votes[(votes.size() - 1) / 2];
+  };
+  const auto count_near = [&](Offset time) {
+    return static_cast<size_t>(std::ranges::count_if(
+        clocks, [&](Offset clock) { return AreWithin(kTolerance, clock, time); }));
+  };
+  Offset agreed = median(clocks);
+  if (floor_ && 2 * count_near(agreed) <= machines.size()) {
+    const std::span<const Offset> votes(std::ranges::upper_bound(clocks, *floor_ - kTolerance),
+                                        clocks.end());
+    agreed = votes.empty() ? *floor_ : median(votes);
+  }
+  agreed_ = agreed;
+  const size_t agreeing = count_near(agreed);
+  has_majority_ = 2 * agreeing > machines.size();
+  had_majority_ |= has_majority_;
+  if (has_majority_) floor_ = agreed;
   error_ = now.wall - TimeAt(now);
-  is_uncertain_ = error_ != Offset() || (!has_majority && agreeing < clocks.size());
+  is_uncertain_ = error_ != Offset() || (!has_majority_ && agreeing < clocks.size());
+}
+
+std::optional<WallTime> ClusterClock::TakeTimeToStore(Now now) {
+  // A clock that is behind by less than this and the time of the outage keeps its vote.
+  constexpr Duration kStoreEvery = std::chrono::minutes(1);
+  if (!has_majority_) return std::nullopt;
+  const bool was_set = !last_stored_ || !AreWithin(kTolerance, *last_stored_, *agreed_);
+  if (!was_set && now.monotonic < store_at_) return std::nullopt;
+  last_stored_ = agreed_;
+  store_at_ = now.monotonic + kStoreEvery;
+  return now.wall - OffsetOf(now) + *agreed_;
 }
 
 }  // namespace eddy::cluster

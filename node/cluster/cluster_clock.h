@@ -24,6 +24,9 @@ class ClusterClock {
   // Clocks agree if they are closer than this, which is far more than a reading can be wrong by.
   static constexpr Offset kTolerance{10'000};
 
+  // `stored`: a time that a majority agreed on before this start; zero if there is none.
+  explicit ClusterClock(WallTime stored = {}) : stored_(stored) {}
+
   // A peer has told its time. `asked_at`: when this node asked for it; nullopt: not known, so the
   // message may be old. Unless that confirms what is known, the peer is to be asked.
   void Note(Now now, NodeId peer, WallTime there, std::optional<MonotonicTime> asked_at);
@@ -37,6 +40,8 @@ class ClusterClock {
     const bool is_outvoted = agreed_ && std::chrono::abs(OffsetOf(now) - *agreed_) >= kTolerance;
     return is_outvoted ? now.wall - OffsetOf(now) + *agreed_ : now.wall;
   }
+  // The agreed time, if most machines agree on it and it is due to be stored.
+  std::optional<WallTime> TakeTimeToStore(Now now);
   // How far the own clock is ahead of the agreed time, or behind it (negative). Zero: it agrees.
   Offset error() const { return error_; }
   // The own clock is wrong, or clocks disagree and no majority decides between them.
@@ -53,6 +58,12 @@ class ClusterClock {
            std::chrono::duration_cast<Offset>(now.monotonic.time_since_epoch());
   }
 
+  const WallTime stored_;
+  // The true time is not earlier than this, so without a majority an earlier clock has no vote.
+  std::optional<Offset> floor_;
+  std::optional<Offset> last_stored_;  // in this run
+  MonotonicTime store_at_;
+  bool has_majority_ = false;
   std::map<NodeId, Reading> readings_;
   std::optional<Offset> own_;     // when the last jump was noticed
   std::optional<Offset> agreed_;  // nullopt: nothing has been compared

@@ -5,12 +5,14 @@
 
 namespace eddy::cluster {
 
-Gossiper::Gossiper(const Options& options, const ring::Member& self, Random random)
+Gossiper::Gossiper(const Options& options, const ring::Member& self, WallTime stored_time,
+                   Random random)
     : cluster_(options.cluster),
       options_(options.swim),
       address_{self.doors.host, self.doors.peer},
       id_(self.id),
-      random_(random) {}
+      random_(random),
+      clock_(stored_time) {}
 
 bool Gossiper::Begin(Now now) {
   if (swim_) return true;

@@ -27,7 +27,7 @@ namespace eddy::cluster {
 class Gossiper {
  public:
   // A node without a peer door takes no part.
-  Gossiper(const Options& options, const ring::Member& self, Random random);
+  Gossiper(const Options& options, const ring::Member& self, WallTime stored_time, Random random);
 
   // A datagram.
   void Receive(Context& context, const gossip::Address& from, std::string_view packet);
@@ -49,6 +49,7 @@ class Gossiper {
     clock_.Update(now, layouts == nullptr ? nullptr : &layouts->newest(), id_);
   }
   const ClusterClock& clock() const { return clock_; }
+  ClusterClock& clock() { return clock_; }
   // Tells the others that this node goes by its own will.
   void SayGoodbye(Context& context);
 

@@ -55,6 +55,28 @@ TEST_F(ClusterClockTest, KeepsItsOwnTimeWhileTheMajorityIsClose) {
   EXPECT_FALSE(clock_.is_uncertain());
 }
 
+TEST_F(ClusterClockTest, AClockBehindTheStoredTimeCountsOnlyInAMajority) {
+  ClusterClock clock(kRight - hours(1));
+  const auto hear = [&](uint64_t peer) {
+    clock.Note(now_, ClockMember(peer), kRight - hours(24), now_.monotonic);
+    clock.Update(now_, &layout_, ClockMember(1));
+  };
+  hear(2);
+  EXPECT_EQ(clock.TimeAt(now_), kRight);
+  EXPECT_EQ(clock.TakeTimeToStore(now_), std::nullopt);
+  hear(3);
+  EXPECT_EQ(clock.TimeAt(now_), kRight - hours(24));
+  EXPECT_EQ(clock.TakeTimeToStore(now_), kRight - hours(24));
+  EXPECT_EQ(clock.TakeTimeToStore(now_), std::nullopt);
+}
+
+TEST_F(ClusterClockTest, UsesTheStoredTimeUntilItHearsAClockThatIsNotBehindIt) {
+  ClusterClock clock(kRight + hours(24));
+  clock.Update(now_, &layout_, ClockMember(1));
+  EXPECT_EQ(clock.TimeAt(now_), kRight + hours(24));
+  EXPECT_TRUE(clock.is_uncertain());
+}
+
 TEST_F(ClusterClockTest, AJumpHasNoEffectEvenBeforeItIsNoticed) {
   Hear(2, {});
   Hear(3, {});

@@ -137,6 +137,7 @@ enum class PlantedBug : uint16_t {
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
   kRemovalsUntold,        // nobody tells an old disk that tombstones were removed since
+  kAgreedTimeForgotten,   // a node starts without the time that it has stored
   kOldDiskDiscards,       // a node that seems to have missed a removal deletes its records
   kZonesIgnored,          // a write is acknowledged from one zone, although another answers
   kRoundFloorLost,        // a node does not remember the rounds of removed keys
@@ -440,6 +441,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tokens-rounded",
                         "generation-unchecked",
                         "removals-untold",
+                        "agreed-time-forgotten",
                         "old-disk-discards",
                         "zones-ignored",
                         "round-floor-lost",
@@ -640,6 +642,7 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
+                                                PlantedBug::kAgreedTimeForgotten,
                                                 PlantedBug::kOldDiskDiscards,
                                                 PlantedBug::kZonesIgnored,
                                                 PlantedBug::kJournalIgnoresGap,

@@ -216,8 +216,10 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   options.moves_by_partition =
       !move_bugs_.NeedsWholeRing() && (life_ > 1 || !setting_.plan->BeginsWithWholeRing());
   if (replaces_) options.replaces = member_.name;
+  storage::Identity stored = identity;
+  if (setting_.bug == PlantedBug::kAgreedTimeForgotten) stored.agreed_time = {};
   cluster_ =
-      std::make_unique<cluster::Cluster>(std::move(options), member_, identity, random_.Fork());
+      std::make_unique<cluster::Cluster>(std::move(options), member_, stored, random_.Fork());
   view_ = cluster_->views();
   settings_told_ = settings().version();
   regions_told_ = cluster_->has_regions();
