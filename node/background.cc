@@ -28,14 +28,14 @@ Background::Background(const NodeOptions& options, const Topology& topology,
       summaries_(topology.layout().partition_bits()),
       scan_(setting_, topology.layout().partition_bits(), {&summaries_, &trees_, &scrubber_}) {}
 
-void Background::Follow(OpContext& context) {
+void Background::Follow(OpContext& context, bool has_same_buckets) {
   const MonotonicTime now = context.now.monotonic;
   const Topology& topology = setting_.topology;
-  errands_.TopologyChanged(context);
-  syncing_.Follow();
-  hints_.Follow();
   const std::vector<ReplicaCount> counts = setting_.buckets.ReplicaCounts();
-  anti_entropy_.Follow(now, topology, context.peers, counts);
+  anti_entropy_.Follow(now, topology, context.peers, counts, has_same_buckets);
+  syncing_.Follow();
+  errands_.TopologyChanged(context);
+  hints_.Follow();
   // While data moves, or an outbox may overflow, trees are needed whether they are compared
   // otherwise or not.
   const bool compares = anti_entropy_.enabled() || !topology.settled() || topology.spans_regions();
@@ -46,7 +46,7 @@ void Background::Follow(OpContext& context) {
 }
 
 void Background::FollowBuckets(OpContext& context) {
-  Follow(context);
+  Follow(context, /*has_same_buckets=*/false);
   // Otherwise the next comparison finds out which partitions have rows to move to other trees.
   if (!running_ || errands_.full()) return;
   errands_.Ask(
@@ -70,7 +70,7 @@ void Background::BeginStop() {
   running_ = false;
   caches_.BeginStop();
   errands_.Clear();
-  syncing_.Follow();
+  syncing_.Stop();
   handover_.Stop();
   reaper_.Follow();
   mender_.Stop();

@@ -39,7 +39,7 @@ class Background {
              uint32_t first_generation, const storage::Identity& identity);
 
   // The topology has changed; what is under way by the old one is given up.
-  void Follow(OpContext& context);
+  void Follow(OpContext& context, bool has_same_buckets = true);
   // Some bucket has another number of replicas.
   void FollowBuckets(OpContext& context);
   // The size limits of buckets may have changed.

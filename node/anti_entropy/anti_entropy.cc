@@ -74,7 +74,7 @@ std::span<const AntiEntropy::Task> AntiEntropy::TasksOf(uint32_t partition, Repl
 }
 
 void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peers& peers,
-                         const std::vector<ReplicaCount>& counts) {
+                         const std::vector<ReplicaCount>& counts, bool has_same_buckets) {
   const std::vector<Task> before = std::exchange(tasks_, {});
   partitions_.clear();
   queue_.clear();
@@ -97,6 +97,7 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
       owned = true;
       for (Task task : TasksOf(topology, peers, partition, n)) {
         task.due = now;
+        task.versions = topology.VersionsOf({partition});
         const auto known = std::ranges::lower_bound(before, NameOfTask(task), {}, NameOfTask);
         if (known != before.end() && NameOfTask(*known) == NameOfTask(task)) {
           task.equal_at = known->equal_at;
@@ -110,6 +111,11 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
             task.bytes = known->bytes;
             if (has_same_target) task.counts_from = known->counts_from;
           }
+          // The copy of a large collection would begin again at each step of another partition.
+          task.under_way = known->under_way && known->source && task.source && !task.far &&
+                           has_same_buckets && has_same_target && known->versions == task.versions;
+          task.again = task.under_way && known->again;
+          under_way_ += task.under_way ? 1 : 0;
         }
         fills_ += task.source ? 1 : 0;
         if (IsNeeded(task)) task.due = now;
@@ -122,11 +128,19 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
   for (size_t index = 0; index < tasks_.size(); ++index) {
     const Task& task = tasks_[index];
     const bool goes_on = task.source || !IsMended(task) || (task.begins && enabled());
-    if (goes_on) queue_.insert(PlaceOf(index));
+    if (goes_on && !task.under_way) queue_.insert(PlaceOf(index));
   }
   if (!target_) return;
   NoteFinishedFills(before);
   for (const uint32_t partition : partitions_) FinishFirst(partition);
+}
+
+std::optional<size_t> AntiEntropy::FindUnderWay(uint32_t partition, ReplicaCount n,
+                                                PeerIndex peer) const {
+  for (const Task& task : TasksOf(partition, n)) {
+    if (task.peer == peer && task.under_way) return static_cast<size_t>(&task - tasks_.data());
+  }
+  return std::nullopt;
 }
 
 void AntiEntropy::NoteFinishedFills(std::span<const Task> before) {

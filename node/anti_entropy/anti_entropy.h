@@ -36,7 +36,8 @@ class AntiEntropy {
     uint32_t partition = 0;
     ReplicaCount n;
     PeerIndex peer;
-    bool begins = false;  // we do
+    Topology::Versions versions = {};  // of the partition
+    bool begins = false;               // we do
     // Set: the peer is in this other region, and not in a quorum with us.
     std::optional<ring::RegionId> far = {};
     // The peer is the owner in our region that copies the partition from another region.
@@ -69,10 +70,13 @@ class AntiEntropy {
   // `period` zero: only what has to be copied, and what somebody starts.
   explicit AntiEntropy(Duration period) : period_(period) {}
 
-  // The topology has changed; every exchange that was under way is given up. `counts`: the numbers
-  // of replicas that buckets have.
+  // The topology has changed. `counts`: the numbers of replicas that buckets have. A task stays
+  // under way only if it copies a partition that the change leaves as it was, and the buckets are
+  // the same. The exchanges of all others must be given up.
   void Follow(MonotonicTime now, const Topology& topology, const Peers& peers,
-              const std::vector<ReplicaCount>& counts);
+              const std::vector<ReplicaCount>& counts, bool has_same_buckets);
+  // The place in tasks() of one that is under way.
+  std::optional<size_t> FindUnderWay(uint32_t partition, ReplicaCount n, PeerIndex peer) const;
   // From now on whatever is written comes here too: what was copied before is looked at again.
   void BeginFill(MonotonicTime now);
   // The same for some sources. It lasts for as long as the newest layout is the same.

@@ -264,6 +264,8 @@ Progress SyncExchange::OnTick(OpContext& context) {
   return progress();
 }
 
+bool SyncExchange::GoesOn() const { return syncing_.IsUnderWay(id()); }
+
 void SyncExchange::Ended(OpContext& context, bool) { syncing_.ExchangeEnded(context, *this); }
 
 }  // namespace eddy::node

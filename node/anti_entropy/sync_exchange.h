@@ -71,6 +71,8 @@ class SyncExchange final : public Errand {
   Progress OnPeerDown(OpContext& context, PeerIndex peer) override;
   Progress OnTick(OpContext& context) override;
   void Ended(OpContext& context, bool done) override;
+  bool GoesOn() const override;
+  void SetTask(size_t task) { setting_.task = task; }
   // Once there is an outcome, it has ended.
   Progress progress() const { return outcome_ ? Progress::kDone : Progress::kUnderWay; }
 
@@ -133,7 +135,7 @@ class SyncExchange final : public Errand {
   void EndIfComplete(OpContext& context);
 
   Syncing& syncing_;
-  const Setting setting_;
+  Setting setting_;
   std::optional<Outcome> outcome_;
   MonotonicTime began_at_;
 

@@ -140,6 +140,8 @@ Progress SyncPage::OnTick(OpContext& context) {
   return Progress::kFailed;
 }
 
+bool SyncPage::GoesOn() const { return is_compared() || syncing_.IsUnderWay(exchange_); }
+
 void SyncPage::Ended(OpContext& context, bool level) {
   context.budget.Return(BytesOf(mode_), 0);
   context.budget.Charge(read_bytes_);

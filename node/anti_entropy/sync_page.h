@@ -57,7 +57,7 @@ class SyncPage final : public Errand {
   Progress OnPeerDown(OpContext& context, PeerIndex down) override;
   Progress OnTick(OpContext& context) override;
   void Ended(OpContext& context, bool level) override;
-  bool GoesOn() const override { return is_compared(); }
+  bool GoesOn() const override;
   void GivenUp(OpContext& context) override { context.budget.Return(BytesOf(mode_)); }
   bool CarriesRecords() const override { return mode_ != Mode::kDigests; }
 

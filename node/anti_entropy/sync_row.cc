@@ -89,6 +89,8 @@ Progress SyncRow::OnTick(OpContext& context) {
   return Progress::kFailed;
 }
 
+bool SyncRow::GoesOn() const { return syncing_.IsUnderWay(exchange_); }
+
 void SyncRow::Ended(OpContext& context, bool level) {
   context.budget.Return(row_.bytes);
   syncing_.RowEnded(context, exchange_, pulled_bytes_, level);

@@ -40,6 +40,7 @@ class SyncRow final : public Errand {
   Progress OnPeerDown(OpContext& context, PeerIndex down) override;
   Progress OnTick(OpContext& context) override;
   void Ended(OpContext& context, bool level) override;
+  bool GoesOn() const override;
   void GivenUp(OpContext& context) override { context.budget.Return(row_.bytes); }
   bool CarriesRecords() const override { return true; }
 

@@ -12,6 +12,15 @@ SyncExchange* Syncing::Find(uint64_t exchange) const {
   return found == exchanges_.end() ? nullptr : *found;
 }
 
+void Syncing::Follow() {
+  std::erase_if(exchanges_, [this](SyncExchange* exchange) {
+    const SyncExchange::Setting& of = exchange->setting();
+    const std::optional<size_t> task = anti_entropy_.FindUnderWay(of.partition, of.n, of.peer);
+    if (task) exchange->SetTask(*task);
+    return !task;
+  });
+}
+
 std::optional<MonotonicTime> Syncing::RepairsSince() const {
   std::optional<MonotonicTime> since;
   for (const SyncExchange* exchange : exchanges_) {

@@ -28,8 +28,10 @@ class Syncing final : public Activity {
         scrubber_(scrubber) {}
 
   void Start(OpContext& context) override;
+  // After AntiEntropy::Follow: keeps only the exchanges whose tasks are still under way.
+  void Follow();
   // Every exchange was given up.
-  void Follow() { exchanges_.clear(); }
+  void Stop() { exchanges_.clear(); }
   // When the oldest exchange began that has found a difference; nullopt: there is none.
   std::optional<MonotonicTime> RepairsSince() const;
 

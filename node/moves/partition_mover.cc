@@ -12,7 +12,7 @@ namespace eddy::node {
 namespace {
 
 constexpr Duration kMoveReviewPeriod = std::chrono::milliseconds(20);
-// Each decision makes all members write to all others, restarts comparisons, and may redirect
+// Each decision makes all members write to all others, and may redirect
 // clients. So steps are collected for a while, and longer in a large ring.
 constexpr Duration kStepsPauseMin = std::chrono::seconds(1);
 constexpr Duration kStepsPausePerMember = std::chrono::milliseconds(20);
