@@ -99,7 +99,8 @@ void ClusterClock::Update(Now now, const ring::Layout* layout, NodeId self) {
   had_majority_ |= has_majority_;
   if (has_majority_) floor_ = agreed;
   error_ = now.wall - TimeAt(now);
-  is_uncertain_ = error_ != Offset() || (!has_majority_ && agreeing < clocks.size());
+  is_uncertain_ =
+      error_ != Offset() || (!has_majority_ && (agreeing < clocks.size() || agreeing == 1));
 }
 
 std::optional<WallTime> ClusterClock::TakeTimeToStore(Now now) {

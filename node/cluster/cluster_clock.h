@@ -44,7 +44,7 @@ class ClusterClock {
   std::optional<WallTime> TakeTimeToStore(Now now);
   // How far the own clock is ahead of the agreed time, or behind it (negative). Zero: it agrees.
   Offset error() const { return error_; }
-  // The own clock is wrong, or clocks disagree and no majority decides between them.
+  // The own clock is wrong, or no majority decides and clocks disagree, or no second one is known.
   bool is_uncertain() const { return is_uncertain_; }
 
  private:

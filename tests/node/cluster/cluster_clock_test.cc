@@ -77,6 +77,13 @@ TEST_F(ClusterClockTest, UsesTheStoredTimeUntilItHearsAClockThatIsNotBehindIt) {
   EXPECT_TRUE(clock.is_uncertain());
 }
 
+TEST_F(ClusterClockTest, DoubtsItsClockUntilASecondMachineConfirmsIt) {
+  Compare();
+  EXPECT_TRUE(clock_.is_uncertain());
+  Hear(2, {});
+  EXPECT_FALSE(clock_.is_uncertain());
+}
+
 TEST_F(ClusterClockTest, AJumpHasNoEffectEvenBeforeItIsNoticed) {
   Hear(2, {});
   Hear(3, {});
