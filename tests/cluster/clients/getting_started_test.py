@@ -133,25 +133,25 @@ class PartitionTest(unittest.TestCase):
     def test_each_recipe_behaves_as_its_page_says(self):
         self.cluster = start_cluster(self, 5)
         self.sides = self.cluster.nodes[:3], self.cluster.nodes[3:]
-        Reader(self, self.cluster, self.sides[0]).follow("docs/develop/recipes/session.md", ["console"])
-        sessions, counters, locks, queues = map(self.on_both_sides, ("session", "counter", "lock", "queue"))
-        many, few = (names["client"] for names in sessions)
-        token, elsewhere = self.key_with_replicas_among_few("sessions", 1), self.key_with_replicas_among_few("sessions", 0)
+        Reader(self, self.cluster, self.sides[0]).follow("docs/develop/recipes/login.md", ["console"])
+        logins, counters, locks, queues = map(self.on_both_sides, ("login", "counter", "lock", "queue"))
+        many, few = (names["client"] for names in logins)
+        token, elsewhere = self.key_with_replicas_among_few("logins", 1), self.key_with_replicas_among_few("logins", 0)
         counter = self.key_with_replicas_among_few("redis", 1)
         majority = int(self.replicas_among_few("redis:0", "jobs") == 2)
-        many.put("sessions", token, "ann", w=3)
+        many.put("logins", token, "ann", w=3)
         counters[0]["db"].incrby(counter, 10)
         self.assertEqual(self.cluster.nodes[0].get(counter, "--bucket", "redis", "-r", "3"), "10")
 
         self.split()
-        many.delete("sessions", token)
-        self.assertEqual(few.get("sessions", token).value, b"ann")
-        few.put("sessions", token, "ann", ttl=1800)
+        many.delete("logins", token)
+        self.assertEqual(few.get("logins", token).value, b"ann")
+        few.put("logins", token, "ann", ttl=1800)
         with eddy_client.Client([self.sides[1][0].address], timeout=1) as impatient, self.assertRaises(eddy_client.EddyError) as refused:
-            impatient.get("sessions", elsewhere)
+            impatient.get("logins", elsewhere)
         self.assertEqual(refused.exception.code, "unavailable")
-        few.put("sessions", elsewhere, "bob")
-        self.assertEqual(few.get("sessions", elsewhere).value, b"bob")
+        few.put("logins", elsewhere, "bob")
+        self.assertEqual(few.get("logins", elsewhere).value, b"bob")
         self.assertEqual([names["db"].incrby(counter, more) for names, more in zip(counters, (5, 2))], [15, 12])
         self.assertIsNotNone(locks[majority]["acquire"]())
         self.assertEqual(queues[majority]["db"].rpush("jobs", "mail bob"), 1)
@@ -165,7 +165,7 @@ class PartitionTest(unittest.TestCase):
         for node in self.sides[1]:
             node.admin("fault.set", rules=[])
         wait_until(lambda: [names["db"].get(counter) for names in counters] == [b"17"] * 2, "the counter to merge")
-        wait_until(lambda: many.get("sessions", token).value == b"ann", "the renewed session to come back")
+        wait_until(lambda: many.get("logins", token).value == b"ann", "the renewed login to come back")
 
     def on_both_sides(self, recipe):
         readers = [Reader(self, self.cluster, (side * 2)[:3]) for side in self.sides]
