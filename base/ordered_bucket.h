@@ -1,10 +1,16 @@
-// The hidden buckets of tables (docs/internals/decisions/tables.md). Their keys sort by their bytes
-// within a partition key, and clients cannot name them. Pure functions.
+// The hidden buckets of tables. Their keys sort by their bytes within a partition key, and clients
+// cannot name them. Pure functions.
 //
 //   name = "\0table/" ("t" | "i" | "s") id "/" parent
 //
 // `id` is a decimal number that the cluster never gives out twice. `parent` is the bucket whose
 // replicas and consistency it has; empty: the built-in one, which is linearizable.
+//
+// A table's rows are scattered over the slots, so blocks end where they do
+// (storage/rocks/rocks_block_policy.h), and a scan reads ahead (storage/rocks/rocks_read_ahead.h).
+//
+// The setting bucket/~tables places the tables that name no bucket, so plans, region renames and
+// backups treat it like any bucket.
 #pragma once
 
 #include <cstddef>
@@ -35,7 +41,8 @@ struct OrderedBucket {
 // The name of a table's parent in lists of buckets, where the empty name has another meaning.
 inline constexpr std::string_view kBuiltInParent = "~tables";
 // The setting of that bucket places the tables only if it has this property, because earlier
-// releases let operators create an ordinary bucket with the same name.
+// releases let operators create an ordinary bucket with the same name. Obeying that one would
+// change quorums without copying any data.
 inline constexpr const char* kHoldsTables = "holds_tables";
 inline std::string_view ListedParent(std::string_view parent) {
   return parent.empty() ? kBuiltInParent : parent;

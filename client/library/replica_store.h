@@ -1,11 +1,15 @@
-// What a program's own replica holds (docs/internals/decisions/change-feeds.md): of each key
-// what the cluster showed last, and at most one write of its own, with all that its writers had
-// seen.
+// What a program's own replica holds: of each key what the cluster showed last, and at most one
+// write of its own, with all that its writers had seen.
 //
 //   Write ─▶ waits ─▶ NoteSent ─▶ Take: the cluster shows the key, and the write is forgotten
 //
 // A read shows what the cluster will: the write, beside the siblings that it has not seen. Each
 // call is one transaction. It knows no network, and no clock. One thread at a time.
+//
+// An offline replica is a client, so a write whose reply was lost is sent again, and can appear as
+// a sibling. If a device created its own dots, it would be a replica that tombstone removal does
+// not know about, and could bring deleted data back. It would also stay in the contexts forever,
+// and a copy of its file would reuse dots.
 #pragma once
 
 #include <sys/types.h>

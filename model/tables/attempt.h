@@ -1,6 +1,10 @@
 // Tells an SDK's retry from a new request. SDKs send one invocation id with all attempts of a
 // request, but do not promise that ids are unique: processes that start from one snapshot repeat
 // them. One request never uses an attempt's number twice, so the number decides. Pure.
+//
+// A lower number may be either a delayed attempt or a new request, so it fails with a 500, and an
+// SDK that still waits sends the next number. One case cannot be told from a retry: a new request
+// with the same id and body whose first attempt never reached the item.
 #pragma once
 
 #include <cstdint>

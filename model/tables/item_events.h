@@ -1,5 +1,5 @@
 // The changes of an item that are not in their stream yet. They are stored with the item, so one
-// vote decides a write and its event (docs/internals/decisions/table-streams.md). Pure.
+// vote decides a write and its event. Pure.
 //
 //   events = event*                                                       oldest first
 //   event  = flags(1 byte) stream(varint) id(u64) at(varint) gap(bytes) undo(bytes)

@@ -14,6 +14,14 @@
 // The key leader refuses a write until its sender has stored that, so no failure loses an image:
 //
 //   write ──▶ "store archive 7" ──▶ archive ──▶ write, with archive 7 ──▶ done
+//
+// An item keeps a limited number of receipts, because nobody acknowledges them. A retry is recorded
+// even if its condition fails, because the first attempt may still arrive. A transaction's token is
+// one more key of the transaction. A change of a table is recorded in the history of the settings.
+//
+// An attempt can wait at a frozen node until the item has dropped its outcome. So it carries the
+// time of its arrival, or of the start of the stall. After ten seconds, an item that may have
+// dropped outcomes refuses it. A tombstone stays as long as its outcomes.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// One row of a stream's shard: the records that a mover has taken from their items at one time
-// (docs/internals/decisions/table-streams.md). Pure.
+// One row of a stream's shard: the records that a mover has taken from their items at one time.
+// Pure.
 //
 //   batch  = format(1 byte, = 1) is_closing(1 byte) made_at(varint) records_before(varint)
 //            bytes_before(varint) count(varint) (key(bytes) event(u64))* count(varint) record*

@@ -1,5 +1,5 @@
-// One change of an item, as a table's stream shows it (docs/internals/decisions/table-streams.md).
-// Plain values; items are encoded (model/tables/value.h), and an empty one is absent.
+// One change of an item, as a table's stream shows it. Plain values; items are encoded
+// (model/tables/value.h), and an empty one is absent.
 #pragma once
 
 #include <compare>

@@ -1,8 +1,42 @@
-// Measures for how long requests stall on the links to the members of this node's region
-// (docs/internals/decisions/stalls.md). After a sign of trouble it pings a link until that has been
-// quiet for a while. The link stalls while neither the ping nor any request gets its answer,
-// whichever direction is at fault. Time that either event loop has lost does not count, and
-// neither does a link that is full. Part of the node, on its thread.
+// Measures for how long requests stall on the links to the members of this node's region. After a
+// sign of trouble it pings a link until that has been quiet for a while. The link stalls while
+// neither the ping nor any request gets its answer, whichever direction is at fault. Time that
+// either event loop has lost does not count, and neither does a link that is full. Part of the
+// node, on its thread.
+//
+// TCP hides packet loss as rare, long stalls: a link that loses a fifth of its packets answers most
+// pings at once, and then nothing for 200 ms or more. A median of round trips misses that. So a
+// node adds up the time for which its links and its disk stall, and takes the penalty `slow` if it
+// loses far more than its peers. A stall begins after 100 ms. The time of requests alone would not
+// do, because it includes the peer's disk and queues, and because a node with a penalty sends few.
+//
+//   - Only recurring stalls count. They must span five of the last ten seconds, and the two longest
+//     are left out. One outage therefore moves no eventually consistent key.
+//   - The other links say who is at fault. If most links of a node stall, four times as long as
+//     those of its peers, the node takes the penalty. If one link stalls and the other links of
+//     both ends do not, it gets a tunnel. Tunnels are left out of a node's figures, because a slow
+//     relay would make all nodes look alike. Syncs of 100 ms or more are compared with the peers'
+//     in the same way.
+//   - Load is no fault, because it would move with the leadership. A node counts only the time
+//     during which its own event loop is punctual. It also ignores a link that carries over 4 MB a
+//     second.
+//   - A starved process is at fault. If the event loop is 120 ms late and has used hardly any CPU
+//     time meanwhile, something else has stopped it, such as the hypervisor or swapping. A node
+//     that loses a fifth of its time in this way, and four times as much as its peers' loops, takes
+//     the penalty.
+//   - A slow node stays the master of one hash slot. A cluster client may keep its slot map for
+//     ever. If that map lacked the node, the client's scans would miss the node's keys after the
+//     penalty has ended.
+//
+// Limits:
+//   - A node that exhausts its own CPU quota gets no penalty, because its successor would do the
+//     same. On overloaded machines, packet loss is found later or not at all. eddyctl leader avoid
+//     works in both cases.
+//   - Until the penalty begins, one stall can make the leader look hung, or outlast a deadline. In
+//     an eventually consistent bucket, a command in flight then has an unknown outcome, because the
+//     leader may still run it.
+//   - A region needs three running members, because two cannot tell which of them is at fault.
+//   - A request that needs every replica still waits for the slow one.
 #pragma once
 
 #include <cstdint>

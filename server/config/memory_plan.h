@@ -14,6 +14,12 @@
 // Uses that are rare and large have a ceiling instead of a share, because a share would stand idle.
 // Large records borrow from the two caches (server/memory/memory_governor.h). Only this folder
 // divides the limit.
+//
+// Limits on individual queues do not limit the process: 10,000 connections may each have 1,024
+// requests of up to 16 MiB. A node that is killed for using too much memory causes hints and repair
+// on the other nodes, and the same clients then overload it again. Peers have their own share, so
+// that a slow peer does not make the node refuse clients. A limit on resident memory would not
+// work, because the allocator keeps freed memory, so the node would keep refusing requests.
 #pragma once
 
 #include <cstddef>

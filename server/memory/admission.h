@@ -16,6 +16,16 @@
 // that order across keys, so there all later requests of the connection follow one that waits.
 //
 // Values, no clock: time is passed in. Loop thread only.
+//
+// While requests wait, the node reads less from client sockets, so that TCP slows the senders down.
+// It refuses a request only after a long wait, because refusing at once would turn a burst into
+// thousands of retries.
+//
+// RocksDB can also stop writes altogether for seconds, on any replica and without warning. Writes
+// therefore get more time under heavy load. When the store's queue fills, the node refuses replica
+// writes first, because their coordinators ask again, whereas a write that it coordinates itself
+// would fail. For the same reason a full queue to a peer drops replica writes, which become hints,
+// but no forwarded request.
 #pragma once
 
 #include <array>

@@ -7,6 +7,8 @@
 //                  └─▶ TakeExpired: refuse it
 //
 // Values, no clock: time is passed in. Loop thread only.
+//
+// The price is that a large record is looked up twice, and a large reply is built twice.
 #pragma once
 
 #include <cstddef>

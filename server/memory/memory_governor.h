@@ -10,6 +10,9 @@
 // While there is ample room, the allocator keeps freed large buffers for the next record.
 //
 // Values, no clock: time is passed in. Loop thread only.
+//
+// Flushes and compactions hold a large record about nine times, because RocksDB loads a block of
+// each input file. The caches shrink to half at most.
 #pragma once
 
 #include <chrono>

@@ -2,6 +2,9 @@
 // the request: a one-byte APPEND to a value of 10 MB makes, stores and replicates 10 MB.
 //
 // Values, no clock. Loop thread only.
+//
+// A write is charged before it begins. Stopping a write at the record, as a read is stopped, would
+// let the next write of a pipeline overtake it.
 #pragma once
 
 #include <array>

@@ -8,6 +8,11 @@
 // The input that a connection has when it is accepted counts as having waited in the listen queue.
 //
 // No clock: time is passed in. Loop thread only.
+//
+// If a connection's receive window may have been full, its input counts as old until the node has
+// caught up, because the rest has waited in the client's kernel. The rule covers keys, tables,
+// messages, and the admin calls that change something. Commands that concern only their connection,
+// such as SELECT and AUTH, still run, because later commands depend on them.
 #pragma once
 
 #include <algorithm>

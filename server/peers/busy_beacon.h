@@ -7,6 +7,11 @@
 // excuses the node's silence to gossip and to the transport too, and extends deadlines.
 //
 //   datagram = ("EdBz" | "EdSc") node(two u64), sealed like gossip where TLS is required
+//
+// A script's limit counts CPU time, so that a busy machine stops no script that would otherwise
+// finish. It is longer than a request's deadline and than failure detection, so the interpreter
+// reports its progress every 50 ms. Announcing the script beforehand would not do: nobody knows how
+// long it will take, and a node that died during it would be replaced late.
 #pragma once
 
 #include <sys/socket.h>

@@ -1,9 +1,35 @@
 // Decides how a node reaches one other member: directly, or through a tunnel that a third member
-// relays (docs/internals/decisions/tunnels.md). Pure: events and time come in, and steps go out.
+// relays. Pure: events and time come in, and steps go out.
 //
 // While the connection is missing, silent or poor, the node searches for a relay that gets answers
 // from the peer. It opens a tunnel only after such answers have come for kReachedFor, during which
 // it keeps dialling directly. So a peer that was merely stopped or paused gets no tunnel.
+//
+// If two nodes cannot reach each other but both reach a third, gossip finds all three alive, yet
+// the two disagree about who leads. Tunnels follow Nifty (Alfatafta et al., OSDI 2020).
+//
+//   - The relay carries a connection, not messages, because fences rely on one ordered connection
+//     for each pair. The hello and TLS run from end to end, and node/ sees an ordinary connection.
+//     A tunnel's end never counts as the peer's death, because the relay may have caused it.
+//   - An open connection is replaced once a message and the pings after it have had no answer for
+//     2.5 seconds.
+//   - A poor link counts as broken. A node pings each link in use once a second. The link is poor
+//     if the answer takes over a second although little data is moving, or if four connections
+//     break in quick succession. A poor link carries no tunnel, so a node that is slow itself gets
+//     none.
+//   - Routes follow the nodes' health. A tunnel whose relay is slow or avoided moves to another
+//     one. Either connection stays in use until its replacement is ready, and for good if there is
+//     none.
+//   - The direct link must work for 30 seconds before the nodes return to it, because each change
+//     of connection interrupts the requests on it. They test it with a complete handshake every two
+//     seconds. If the tunnel or its relay is slow, two good handshakes are enough.
+//
+// Limits:
+//   - A tunnel has one relay, and stays within a region. A chain of several broken links can still
+//     give an eventually consistent key two leaders.
+//   - All three nodes must be members. Bootstrapping needs direct links.
+//   - A link that passes handshakes but loses larger packets may get no tunnel.
+//   - A relay serves only directly connected members of its region, and at most 128 tunnels.
 #pragma once
 
 #include <chrono>

@@ -9,7 +9,7 @@ namespace {
 
 // A disk that hung once is no reason to wait as long again.
 constexpr Duration kReturnMax = std::chrono::milliseconds(10);
-// Of writes. See docs/internals/decisions/group-commit.md.
+// From this many returning writers on, a sync may wait for them for at least crowd_return.
 constexpr size_t kCrowd = 8;
 
 }  // namespace

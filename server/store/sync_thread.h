@@ -1,7 +1,7 @@
 // Group commit, pipelined: while one sync of the write-ahead log runs, the loop thread applies the
 // next commits, and the next sync covers all of them. One sync at a time, and none while nothing
 // waits. A sync costs a processor and the disk the same however many writes it covers, so the next
-// one does not always begin at once (docs/internals/decisions/group-commit.md):
+// one does not always begin at once:
 //
 //   - not before the loop has taken what the last one brought, and committed what came meanwhile;
 //   - those who were answered mostly come back with their next write, and are waited for, for as
@@ -10,6 +10,13 @@
 //   - what no client waits for is synced along with what one does, if that comes soon.
 //
 // A sync that fails is tried again until it succeeds, which then counts for all that came before.
+//
+// A single client never waits for others. A fixed delay, like PostgreSQL's commit_delay, would have
+// to be tuned for each disk. Clients that write on a schedule can wait up to one extra sync time.
+//
+// A read of a key waits for the sync of its last write (storage/store.h). Otherwise R replicas
+// could return a write that they have only in memory, and after a power loss the next read could
+// miss it. With durability os or memory, reads never wait.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // The rows of Space::kMeta that let a crashed key leader take back the batches which only it has
-// stored (docs/internals/decisions/resending-commands.md). All are sealed like the other rows.
+// stored (node/features/leaders/crash_recovery.h). All are sealed like the other rows.
 //
 //   journal/<page>   life(u64) key(bytes)*   record keys of batches that no other replica may have
 //   revoked/<node>   life(u64)               that life's unreplicated batches must not count

@@ -13,6 +13,11 @@
 // large collection. Where they are many a skip list leads to them.
 //
 // Threads: as RocksDB demands of memtables, one that writes and any number that read meanwhile.
+//
+// RocksDB's hash memtables sort all rows before each scan, and anti-entropy scans constantly. The
+// memtable keeps a small Bloom filter. Without one, writes would cost slightly less, but reads of
+// absent keys more. The memtable's size differs from node to node, by up to three eighths, because
+// all replicas of a key would otherwise flush together.
 #pragma once
 
 #include <memory>

@@ -2,6 +2,11 @@
 // blocks that the kernel has in its page cache, which saves the wake-ups of a reader thread and of
 // the loop. Such a read never waits for the disk: it fails instead, and a reader thread repeats it.
 // Any thread, but only one at a time calls ReadWithoutWaiting.
+//
+// The loop reads blocks of up to 32 KiB in this way, with RWF_NOWAIT, for up to 64 rows in each
+// iteration. Other reads go to reader threads, as do all on a file system without that flag, and
+// count in eddy_store_disk_reads_total. Rarely, the loop still waits for a table that another
+// thread is just opening.
 #pragma once
 
 #include <atomic>

@@ -7,6 +7,14 @@ rate. Three nodes run on default settings, apart from memory_limit. Each phase p
   replace  kills the other such node, replaces it with an empty node, and also waits for the transfer
   check    stops the client and the third node, and reads the keys from the two nodes that had to catch up
 
+The results:
+
+  ready_s, transferred_s, trees_built_s, in_sync_s  until the node serves clients, has its partitions, has its trees, is verified equal
+  read_mib, node_read_mib                           file reads of all nodes, and of the recovering node
+  read_bytes_per_write                              file reads for each write of the healthy phase
+  disk_reads_per_record                             growth of eddy_store_disk_reads_total, divided by the number of keys
+  disk_reads_per_record_beyond_healthy              the same, less what the client's writes needed in the healthy phase
+
 Times count from the node's start. Bytes and disk reads are summed over the nodes, and compactions are listed separately.
 The exit code is 10 if an acknowledged write is lost or a phase does not end in time; the build of --against does not count."""
 

@@ -1,5 +1,12 @@
-# The two compilations of the preset pgo (docs/internals/decisions/optimised-builds.md). Both use one build directory, because
-# g++ keeps a unit's profile beside its object file and identifies private functions by the unit's path.
+# The two compilations of the preset pgo. Both use one build directory, because g++ keeps a unit's profile beside its object file
+# and identifies private functions by the unit's path.
+#
+# No single function takes more than a few percent of a request, so packages and the image use link-time and profile-guided
+# optimisation, which saves about a tenth of the CPU time. The preset pgo trains eddyd with tools/bench/train.py. That build takes
+# three times as long as release, which ./dev up and the tests use.
+#
+# Two builds of one commit differ, because the counts do, and g++ accepts a stored profile only for the same sources and compiler.
+# --preset release gives a reproducible package.
 set(EDDY_PROFILE "" CACHE STRING "generate: count what runs; use: optimise by those counts and at link time; empty for neither")
 if(NOT EDDY_PROFILE)
   return()

@@ -1,6 +1,16 @@
 # Compiles many sources as one unit. Much of the compiler's time goes into parsing and instantiating the same templates in
 # every source file, and a unit pays for that once. In return, private names must be unique within a unit.
-# docs/internals/decisions/optimised-builds.md explains how large a unit should be.
+#
+# Code that no GET or SET runs goes into units with less optimisation, which are linked last, because the linker keeps the first
+# copy of a template.
+#
+#   - A change compiles its whole unit again, and release programs have no line numbers.
+#   - A unit hides a missing #include, so ./dev test --long compiles every header by itself.
+#
+# A library has one unit for each level of optimisation, and small libraries join a larger one. Smaller units would shorten a
+# rebuild, but each spends about ten seconds on the same headers and templates, which precompiling hardly spares. Cheaper flags do
+# not pay either: fewer passes at -O2, or leaving out inline-unit-growth=150, slow the server about as much as they speed up the
+# build, and -O0 does not shorten parsing.
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
 # eddy_merge(HOST LIBRARY...): these libraries are too small for units of their own, so their sources are compiled into HOST.

@@ -5,6 +5,26 @@
 // member's, and has two routes: the announced address, and the entry node, which passes calls on.
 // The route that worked last starts first, and the other follows if that fails or is slow. A
 // request is sent once, on the first route on which the right member says hello. Any thread.
+//
+// Operators often reach one port of one node, and the addresses that members announce may lead
+// nowhere, or to another cluster. Reads and writes need no relay, because every node forwards them,
+// and tables reach HTTP through wire/port_switch.h.
+//
+// Relayed calls travel on the peer connection. If the entry node dialled a member's native port
+// instead, the member would see the entry node's address, and trust_local would give a remote
+// client all rights on the other cores of that machine. The entry node checks the permissions, as a
+// coordinator does for replicas. A connection has two relayed calls in progress at most, because
+// replication waits behind their replies.
+//
+// Unlike the libraries, eddyctl does not follow a cluster that was rebuilt at the same addresses.
+// Only applications need that, to survive a restore into a new cluster.
+//
+// Limits:
+//   - The ids of the cluster and the member guard against mistakes. Only TLS guards against an
+//     impostor.
+//   - A cluster that was started from copies of another's data directories has the same ids.
+//   - A call passes through one node, so a member that is cut off from the entry node needs a
+//     direct connection.
 #pragma once
 
 #include <functional>

@@ -12,6 +12,20 @@
 //
 // A blind sibling's own expiry is the bucket's ttl. It counts only while no ordinary write has
 // given the key an expiry field. The next ordinary write removes the dropped additions.
+//
+// An ordinary SADD on an absent key writes a type and an expiry, so after the merge it could turn a
+// list into a set, or make an expired session live for ever. Refusing it would break Dynamo's
+// promise. Readers decide the fate of a blind element from the merged record alone, so the merge
+// stays a plain join. Timestamps replace causality in the table above, because a blind write has
+// seen nothing.
+//
+// The element lies in the key's own record, because fallback nodes cannot count the chunks of a
+// large collection. The key leader turns it into an ordinary element before its next command, so
+// the chunk index and the score order need not know of it. Two leaders can do that at once. A value
+// therefore keeps its record and its dot, because a copy with a new dot would survive the other
+// leader's removal. It is copied if it has increments, or if the record is oversized, which slows
+// every command. A copied increment still counts once
+// (model/types/structures/confirmed_increments.h).
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Keeps each bucket with `bytes_max` within that size (docs/internals/decisions/caches.md).
+// Keeps each bucket with `bytes_max` within that size.
 //
 //   a client's write ─▶ takes credit, or waits (write_credit.h)
 //   credit is used ───▶ count the bucket ─┬▶ there is room: the credit returns
@@ -6,6 +6,26 @@
 //
 // A node also counts a cache when its limit changes and when its own replica has grown, so a cache
 // that nobody writes to costs nothing. Part of the node, on its thread.
+//
+// The limit must hold at any write rate without a leader. The members together may admit writes of
+// 5% of the limit. That credit returns only while the bucket is below 102% of its limit, so the
+// bucket holds at most 107%. The margin up to 110% allows for replicas that lag. A batch of scripts
+// takes credit for its own size and a number of reserved bytes, and the leader stops it when it has
+// added that much. A fixed share of the limit for each node needs no messages. But keys with one
+// hash tag could then fill only one share, and would be evicted from a cache that is nearly empty.
+//
+// The node that counts tells one replica of each partition how many bytes to keep. Two requests for
+// the same excess therefore evict it once. The count of a partition is that of the replica that
+// gets the request, so a stale replica can only make itself evict, and its deletes repair it.
+//
+// A bucket can exceed that bound in these cases:
+//   - Each node may have one write under way that is larger than its share of the credit.
+//   - A script is expected to add one key of average size, and more is noticed only when it has
+//     run. With noeviction, up to 256 pipelined scripts count as one.
+//   - Writes from other regions do not wait, so the backlog after a cut can overfill the bucket.
+//   - After all replicas of a partition have started, or when a bucket with keys gets its first
+//     limit, those keys count only once the nodes have read them in the background. A first limit
+//     on a Redis database needs no such reading.
 #pragma once
 
 #include <algorithm>

@@ -9,6 +9,14 @@
 //
 // It only names the keys. The owner of the node submits each eviction as a client would, so it
 // replaces all that a quorum holds, and no older value returns. Part of the node, on its thread.
+//
+// With those lists, tombstones cost nothing, even while a node is down and they cannot be removed.
+// An index by last use on the disk would hold any number of keys, but would turn every read into a
+// write. Coordinators report each use to all replicas of the key, in all regions, so a replica that
+// takes over knows the hot keys.
+//
+// A volatile policy evicts with PEXPIRE -1 XX at the key's leader, because the replica that chose
+// the key may not have seen a PERSIST.
 #pragma once
 
 #include <cstddef>

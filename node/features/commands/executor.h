@@ -11,6 +11,25 @@
 // no Run. Programs that wait for the same key share a run
 // (node/features/commands/programs/program_queues.h). The rules that depend on the bucket's
 // consistency are in node/features/commands/commit/commit.h. Part of the node, on its thread.
+//
+// All keys of a transaction or script must share a hash slot, so that they have one leader, which
+// holds them only in memory. Two-phase commit would lift that rule, but blocks the minority side of
+// a partition. Most Redis databases are colocated in one slot instead, because many job libraries
+// use undeclared keys and no hash tags.
+//
+// A second run could meet another node's write, and LPOP would then remove the next element while
+// the reply names the first.
+//
+// Alternatives:
+//   - Rejecting a batch whose keys have changed, and running it again, would spare computing its
+//     changes. But plain SETs in the spread database bypass the leader, and could starve a script
+//     on a busy key.
+//   - Running commands without a quorum read, as a primary does, saves no sync, and has the costs
+//     that the record on key leaders names.
+//   - Grouping plain commands like scripts would share more syncs, but add up to two round trips to
+//     each command.
+//   - Suspending a script while a key is fetched would avoid second runs, but Lua 5.1 cannot yield
+//     across pcall.
 #pragma once
 
 #include <cstddef>

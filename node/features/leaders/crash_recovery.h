@@ -10,6 +10,10 @@
 // it is connected again. Such batches were never acknowledged, so nothing is lost. Each wait is
 // bounded: a node that starts cut off from the other replicas keeps its batches, as any side of a
 // partition does. Part of the node, on its thread.
+//
+// Records merge, so without this a resent INCR would count twice when its first leader returns. The
+// leader could store a batch only after another replica has. That needs no rollback, but puts two
+// syncs in a row on every command.
 #pragma once
 
 #include <cstdint>

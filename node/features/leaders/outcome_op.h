@@ -7,6 +7,15 @@
 //
 // In the second case each of them has revoked the leader's unreplicated batches, which the leader
 // then takes back when it starts again (node/features/leaders/crash_recovery.h).
+//
+// A receipt counts only if the batch arrived before any node reported the leader as lost. A later
+// batch may have been missed by the successor, which could have popped the same job.
+//
+// A connection that is closed delivers nothing more. A leader that hangs, or whose machine has lost
+// power, closes nothing and could still send its batch, so a command without a receipt then has an
+// unknown outcome.
+//
+// With w_regions, a recorded reply waits until the lag shows that the write has arrived.
 #pragma once
 
 #include <cstddef>

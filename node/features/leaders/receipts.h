@@ -4,6 +4,9 @@
 // seconds. Part of the node, on its thread.
 //
 //   receipts = (client(u64) sequence(varint) has-reply(1 byte) reply(bytes))*
+//
+// A replica keeps receipts for up to ten seconds and 4 MiB. Storing receipts in the records would
+// survive restarts of the replicas, but makes every record of a busy queue larger.
 #pragma once
 
 #include <algorithm>

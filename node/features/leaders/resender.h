@@ -1,11 +1,33 @@
-// Makes the failure of a key leader invisible to this node's clients
-// (docs/internals/decisions/resending-commands.md). A command that is forwarded gets an id. If its
-// leader fails before it answers, the command takes effect once:
+// Makes the failure of a key leader invisible to this node's clients. A command that is forwarded
+// gets an id. If its leader fails before it answers, the command takes effect once:
 //
 //   linearizable bucket   it is sent again; the key has recorded its outcome
 //   eventual bucket       the other replicas are asked first (node/features/leaders/outcome_op.h)
 //
 // Part of the node, on its thread.
+//
+// A Redis client has no request ids, and job libraries treat an error as a failed job. In a
+// linearizable bucket, a transaction records its reply in its first key: tentatively with the lock,
+// and permanently when it commits. The client's node also resends a command once if its leader
+// answers that the outcome is unknown, which happens when another node takes over the key during
+// the vote.
+//
+// A resent command is recorded even if it changes nothing, because the first try may still reach a
+// slow leader. So is a blocking pop that finds nothing. An unrecorded command has an unknown
+// outcome once the key has recorded a later one of its connection.
+//
+// Limits:
+//   - A returning leader that cannot reach all other replicas of the key within three seconds keeps
+//     its records, because dropping them could lose a write. A resent command then counts twice.
+//   - Within two seconds of any new layout, or the key's release, a command without a receipt has
+//     an unknown outcome, because a former replica may have its batch.
+//   - Eventually consistent buckets with w = 1 or durability = "memory" resend nothing. A node that
+//     has acknowledged a write with w = 1 rolls back no key of that bucket for an hour, so a resent
+//     command can count twice.
+//   - Without a replicated log, a reply above 256 KiB, or above 16 KiB in a linearizable bucket, is
+//     not recorded. If its command took effect, the outcome is unknown.
+//   - Without a replicated log, messages that a script publishes are lost if its leader dies before
+//     it has answered.
 #pragma once
 
 #include "node/features/leaders/recent_moves.h"

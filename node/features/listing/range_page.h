@@ -7,6 +7,9 @@
 //
 // A row on which the replicas do not agree has to be read by itself. Fallback nodes are not asked,
 // because they have nothing that was there before. Part of the node, on its thread.
+//
+// For a table, a range with such a row is listed once more, because the replicas have listed at
+// different times, and a reader of an event log could otherwise see event 8 without event 7.
 #pragma once
 
 #include <cstddef>

@@ -9,6 +9,10 @@
 // The clearing leaves the log when all tombstones are applied, and all reads have ended that could
 // have missed them. A later term of this node continues, and another leader begins again. Part of
 // the node, on its thread.
+//
+// A sweep leaves a tombstone for each key, which stays until all replicas agree to remove it.
+// Removing them sooner would not work while a replica is down, so listings and later sweeps skip
+// them instead (storage/census/live_tokens.h).
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,9 @@
 // Makes KEYS and DBSIZE serial in a database with a replicated log. A walk over the replicas'
 // records takes many requests, between which other clients write. So the leader notes the keys that
 // change from the walk's beginning on, and these correct its result at one point of the log. Pure.
+//
+// Stopping all writes during the walk would be simpler, but one client could then block the
+// database for minutes.
 #pragma once
 
 #include <cstddef>

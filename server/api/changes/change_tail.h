@@ -11,6 +11,13 @@
 // sees it. So notes may be lost of fewer members than a majority has, and are counted in the
 // position; with more the keys are listed again. A member counts no more once the other owners have
 // all that it held, and their notes of that were told.
+//
+// No node sees all writes. Notifications from the coordinator would be lost when it crashes, and a
+// log of values on disk would slow every write, with or without subscribers. So each member records
+// its changed keys in memory, and a slow subscriber holds only its position. The price is that each
+// subscriber does its own reads, up to n for one change. The reads use primary replicas only,
+// whatever the bucket's r is, because a fallback node could return an older value and nothing would
+// report the key again.
 #pragma once
 
 #include <cstdint>

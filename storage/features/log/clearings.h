@@ -1,9 +1,30 @@
-// The deletes of a replicated log that have taken effect, but have not reached the records yet
-// (docs/internals/decisions/clearings.md). A clearing says that records in its range are deleted
-// unless they have at least its generation. A record's generation is the counter of
-// kGenerationActor in its context, so joins only raise it. Pure.
+// The deletes of a replicated log that have taken effect, but have not reached the records yet. A
+// clearing says that records in its range are deleted unless they have at least its generation. A
+// record's generation is the counter of kGenerationActor in its context, so joins only raise it.
+// Pure.
 //
 //   clearings = (generation(varint) first(bytes) last(bytes))*       oldest first
+//
+// A tombstone must name the values that it removes, so FLUSHDB would have to read every key, and
+// DEL every chunk. That is too much for one entry of a log. A clearing's range is the database, or
+// consecutive chunks of one key. Because the generation lies in the context, record formats, repair
+// and transfers need not know of it.
+//
+//   - The executor reads a deleted record as its tombstone. All clients, exports and change feeds
+//     read through it. Only key listings and backups apply clearings themselves.
+//   - A write adds the generation, and is logged whole. It first reads even a chunk that the index
+//     calls empty, or the old values would get the new generation.
+//   - A flush begins a new term, so commands that have read their keys before it read them again.
+//   - A key that is flushed during its restore stays deleted. Each later write of its lease clears
+//     its chunks. If the restore dies, the next command or the reaper does.
+//   - The leader replaces a clearing by tombstones (node/features/log/clearing_sweeps.h).
+//
+// Up to 16 chunks are deleted directly, in one entry. So are more if the row has 8 KiB of
+// clearings, if the database has a size limit, or if LTRIM removes many at both ends.
+//
+// The census and chunk summaries ignore generations, which keeps them out of the store. During a
+// sweep, DBSIZE therefore lists the keys, nothing is evicted, and an index is built from whole
+// chunks.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,6 @@
-// A store's undo log (docs/internals/decisions/undo-log.md). It chooses the rows to save, builds
-// their pages, and keeps the state that says how far back each bucket can go. Its invariant: for
-// every tick from UndoState::Since on, each row of the bucket that changes later is saved in the
-// batch of its first change in each tick.
+// A store's undo log. It chooses the rows to save, builds their pages, and keeps the state that
+// says how far back each bucket can go. Its invariant: for every tick from UndoState::Since on,
+// each row of the bucket that changes later is saved in the batch of its first change in each tick.
 //
 // It saves nothing until its owner drives it:
 //
@@ -12,6 +11,34 @@
 //   about once a second     Expire; then Engine::DropUndoPages up to stored_floor()
 //
 // Part of the store, on its thread; deterministic.
+//
+// It serves point_in_time, by letting a restore rewind a later backup. Archived write-ahead logs
+// would need a base backup and a process that never stops, and would hold every version of every
+// bucket. The store has a row's old bytes at hand when it changes them. It appends them to a page
+// in the same batch, once per row and second. Pages are written in key order, so a backup copies
+// each file once and expiry deletes whole files.
+//
+// New rows, removals, chunks and hints are saved too. So are transaction records, log rows,
+// settings and layouts, while any bucket has a history. Indexes and chunk summaries are derived
+// data, and are left out. A rollback hides the states that it revokes, because a resent INCR would
+// otherwise count twice.
+//
+// A node's tick is the second of its clock plus an offset. It never falls, and a node tells each
+// peer of a new tick before the next message. The receiver closes its page and adopts that tick. No
+// effect then has an earlier tick than its cause, so the end of a tick is a state that a crash of
+// all nodes could have left.
+//
+// A rewind needs every later change, so a history has no gaps. These events change it:
+//   - After a bucket or table is deleted, saving continues for undo_hours, for at most 4,096
+//     tables.
+//   - With point_in_time=false, the history ends with the bucket's next change.
+//   - With free space within 2 % of the reserve, the node compacts. Within 1 %, it drops its oldest
+//     pages, if all of them would end the shortage. While it still takes writes, they must also
+//     fill 1 % of the disk.
+//   - While clocks disagree, no page expires.
+//   - After corrupt files or a corrupt log, an outdated disk or a purge, the node drops all pages.
+//   - When a bucket leaves a region, its history begins again after the move, and that region
+//     rewrites its pages without it.
 #pragma once
 
 #include <chrono>

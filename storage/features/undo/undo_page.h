@@ -1,6 +1,6 @@
 // A row of Space::kUndo: the images that some rows had before they changed in one tick
-// (docs/internals/decisions/undo-log.md). To return to the end of a tick, read all later pages in
-// key order, and give each row its first image. Pure.
+// (storage/features/undo/undo_log.h). To return to the end of a tick, read all later pages in key
+// order, and give each row its first image. Pure.
 //
 //   key   = tick(be64) number(be32)
 //   value = wall-ms(u64) image* checksum

@@ -1,10 +1,17 @@
 // Frees the space of deleted tables and logs in small steps. Freeing a whole table at once can keep
-// the disk busy for as long as a hundred syncs take, and every write waits for a sync
-// (docs/internals/decisions/group-commit.md).
+// the disk busy for as long as a hundred syncs take, and every write waits for a sync.
 //
 // A file loses its name at once, and then shrinks through an open descriptor. So the directory has
 // no leftovers, and the kernel frees the rest if the process ends. A file never shrinks while it
 // has another name, as in a checkpoint, or while any process has it open. Any thread.
+//
+// Syncs wait for deletions on a file system that is mounted with `discard`. A file is freed at once
+// if the disk has less than 1 GiB free, or less than 16 times the waiting bytes. The same happens
+// if 64 files are waiting, or fewer with a low limit on open files.
+//
+// RocksDB's SstFileManager can also delete at a limited rate. But it renames the files, so after a
+// crash they take space until the node starts again. Its rate does not depend on the free disk
+// space, and it shortens a file that another process is still reading.
 #pragma once
 
 #include <atomic>

@@ -1,9 +1,14 @@
 // Fits the sizes of the records' first level and tables to the load, so that compactions rewrite
-// little (docs/internals/decisions/group-commit.md#level-sizes).
+// little.
 //
 // The first level is as large as the flushes that are merged into it at once. A flush can be far
 // smaller than its memtable, because it drops the old rows of a replicated log. A table is about
 // as large as a memtable, and grows with the data, so that all tables can stay open.
+//
+// Keys are spread evenly, so a compaction rewrites all of the next level in its range. Eddy
+// therefore compacts ten flushes at once into a first level of their size, and each further level
+// is five times larger. Files start at the size of a memtable and grow with the data, up to 64 MiB.
+// Universal compaction would write less, but needs twice the disk space.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-"""A connection sees what one Redis server could show it, over real sockets and links (docs/internals/decisions/connection-order.md)."""
+"""A connection sees what one Redis server could show it, over real sockets and links (server/api/redis/connection/resp_order.h)."""
 
 import concurrent.futures
 import json

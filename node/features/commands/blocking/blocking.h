@@ -1,10 +1,12 @@
-// Blocking commands (docs/internals/decisions/command-executor.md). A client's node sends the
-// command to the leader of its keys. If it finds nothing, the leader keeps the client in its
-// waiting room, and tells that node to ask again when a key has changed.
+// Blocking commands. A client's node sends the command to the leader of its keys. If it finds
+// nothing, the leader keeps the client in its waiting room, and tells that node to ask again when a
+// key has changed.
 //
 // The leader never takes an element by itself. Only a request in flight can take one, so a timeout
 // means that nothing was taken, and a node that is cut off takes nothing. Part of the node, on its
 // thread.
+//
+// Polling would not serve clients in order, and broadcasting pushes would mostly reach nobody.
 #pragma once
 
 #include <cstddef>

@@ -2,6 +2,16 @@
 // For any other key or chunk that they touch it takes this node's own replica as a guess, so that
 // one evaluation finds all that they need. It sends and stores nothing. Part of the node, on its
 // thread.
+//
+// The leader then reads the guessed keys from a quorum. If they hold what the script saw, the
+// result counts. Otherwise the script runs again. The leader guesses a chunk only if its own copy
+// matches the chunk index, so a wrong guess cannot damage the index. The run keeps the keys that it
+// already holds if no other run is queued on the new ones. Otherwise it releases them and queues on
+// all keys at once, so two runs cannot deadlock.
+//
+// A run whose result cannot count is a trial: it lacks chunks, has made a small collection large,
+// or shares its turn with other scripts. It is stopped after 500 ms, and the next two trials get
+// twice and four times that.
 #pragma once
 
 #include <cstddef>

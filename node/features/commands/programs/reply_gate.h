@@ -1,6 +1,8 @@
 // Keeps the large replies of scripts and transactions within a budget. Their size shows only when
 // they have run, so a run whose reply has no room is discarded, and waits here without its keys.
 // Small replies never wait. Part of the node, on its thread.
+//
+// Keeping the keys would save the second run, but one large reply would then stop a queue.
 #pragma once
 
 #include <cstddef>

@@ -1,11 +1,29 @@
-// A run of reads is one request for consecutive reads of a Redis connection
-// (docs/internals/decisions/read-runs.md). The node answers those that are cheap, and the sender
-// sends the others again by themselves. Pure.
+// A run of reads is one request for consecutive reads of a Redis connection. The node answers those
+// that are cheap, and the sender sends the others again by themselves. Pure.
 //
 //   request = words(kReadRunCommand (command keys)*)    in a GetAction on the first key
 //   command = words, as in a GetAction                  empty for GET
 //   keys    = words                                     for several, the result is an array
 //   reply   = words(result*)                            an empty or missing one: it was not read
+//
+// Finding a cached record is a small part of the cost of a GET. Most of the rest admits, places,
+// queues and answers a distributed request. A key that is not in memory, has chunks or is in use
+// comes back unread, so waiting for disks, read repair and admission of large values exist only
+// once. A run has at most 1,024 keys and 256 KiB of results, and fewer bytes on a busy node.
+// Without a log, it returns records of 4 KiB or more unread.
+//
+//   - With a replicated log, the leader reads, and replies after a vote that began after the read.
+//     It returns the first unread command and all behind it, which keeps their order.
+//   - Otherwise the client's node reads the keys that it has a replica of, and asks a quorum for
+//     their digests in one message. It returns each key whose digests differ or are late.
+//
+// Rights, tracking, statistics and metrics stay with each command. A bucket with a staleness
+// target, a home region or a vote for each key reads key by key, and so does a node while it
+// traces.
+//
+// Writes without a log have no runs, because each key needs its own quorum, hints and outcome. They
+// could share only admission and placement, about a tenth of a SET, and every key would wait for
+// the slowest quorum of its run.
 #pragma once
 
 #include <cstddef>

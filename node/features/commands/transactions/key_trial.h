@@ -2,6 +2,8 @@
 // have. The program runs on guessed replies, the key's leader tries the same commands without
 // storing anything, and the program runs again on the leader's replies. That ends when the program
 // needs no guess. Pure.
+//
+// After 16 trials the coordinator reads the whole collection instead, up to 64 MiB.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,17 @@
 // Lets the transactions that name the same key first begin one after the other. Side by side they
 // would mostly meet each other's locks, and start again after a pause. Nothing but speed depends on
 // it: a transaction may begin before its turn. Part of the node, on its thread.
+//
+// A transaction begins anyway if its queue makes no progress, because the first may be stuck on
+// another key. In a long queue that does move, it fails with busy when a quarter of its deadline is
+// left, because beginning later risks an unknown outcome.
+//
+// A table transaction queues at the leader of one item: the item that it had to wait for on its own
+// node, or else one that it updates. Those that wait at one node share a commit
+// (server/api/dynamodb/tables/transaction_group.h).
+//
+// In a colocated database, up to 64 of those that have waited run as one transaction, and each sees
+// the results of those before it. If that transaction fails, each runs again alone.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,26 @@
-// Two-phase commit over keys of linearizable buckets
-// (docs/internals/decisions/distributed-transactions.md). It drives the transactions that this node
+// Two-phase commit over keys of linearizable buckets. It drives the transactions that this node
 // coordinates (TransactionOp), and finishes those whose locks somebody has met here (FinishOp).
 // Both work by ordinary requests to the executors of their keys. Part of the node, on its thread.
+//
+// Safety rules:
+//   - The record is created before any lock, and deleted after the last lock is released. An
+//     aborted record is never created again.
+//   - A lock is tied to the version that was read, so a delayed lock request fails.
+//   - A reader never returns the old value of a locked key, because the transaction may already be
+//     committed.
+//   - An abort is safe at any time, because it is a vote on the record too. A key's replicas also
+//     resolve a lock that has been held for several seconds.
+//
+// A transaction takes four rounds, or three if it writes every key that it reads. Each new value is
+// written twice. If the transaction record is on the other side of a network partition, its keys
+// stay locked until the partition heals.
+//
+// Alternatives:
+//   - Locks in the memory of the key leaders are lost when a leader crashes.
+//   - Accord and Calvin save a round, but put all transactions into a global order that single-key
+//     writes would also have to join.
+//   - CockroachDB's parallel commits save a round, but recovery must then prevent a missing lock
+//     from arriving late.
 #pragma once
 
 #include <cstddef>

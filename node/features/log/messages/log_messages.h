@@ -7,6 +7,22 @@
 //   messages = last-number(varint) previous(varint) message* [tracked]    empty without any so far
 //   tracked  = 0x00                                        entries publish invalidations; format 19
 //   message  = number(varint) sharded(1 byte) channel(bytes) payload(bytes)           ascending
+//
+// What a message costs:
+//   - PUBLISH is a part of a batch. Its vote needs no sync unless a key changes. So a power loss
+//     together with a change of leader can lose or repeat the last messages.
+//   - A PUBLISH by itself skips the vote if no subscriber could tell. With subscribers elsewhere it
+//     takes the round trips of a read, because a message that is acknowledged sooner could be
+//     overtaken by a later one. The leader cannot reply before the vote either: it may have been
+//     deposed, and then no subscriber would notice the loss. Only a lease could save those round
+//     trips, and data relies on no clock.
+//   - A member confirms messages at most every 5 ms, unless they exceed 1 KiB, because every vote
+//     carries the unconfirmed ones.
+//   - Without a log, each node numbers what it sends to each other node, with the same class
+//     (node/features/log/messages/direct_messages.h). That needs no majority.
+//   - The leader publishes changed keys only while some node asks for them
+//     (server/api/redis/pubsub/leader_watch.h), so other databases pay nothing. The row records
+//     this for the next leader. A message marks the end, so no clock has to be right.
 #pragma once
 
 #include <array>

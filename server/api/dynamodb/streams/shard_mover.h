@@ -1,5 +1,5 @@
-// Moves events from their items into one shard, and expires the shard's old batches
-// (docs/internals/decisions/table-streams.md). The steps of different items overlap:
+// Moves events from their items into one shard, and expires the shard's old batches. The steps of
+// different items overlap:
 //
 //   reported ─▶ read linearizably ─▶ in the next batch ─▶ that is stored ─▶ trimmed from the item
 //

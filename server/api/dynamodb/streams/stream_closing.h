@@ -5,6 +5,10 @@
 // The rows are read linearizably, so the stream gets every change that was answered before it was
 // disabled. An event that is decided later belongs to no stream, and is dropped. A deleted table
 // keeps its rows until then, and refuses writes. Loop thread only.
+//
+// Asking the members for their marks would be quicker, but could miss a row that is being
+// transferred. While a stream is being enabled or disabled, changes may be missing from it, but
+// none is repeated.
 #pragma once
 
 #include "base/status.h"

@@ -1,4 +1,4 @@
-// The rows of one shard in its stream's bucket (docs/internals/decisions/table-streams.md):
+// The rows of one shard in its stream's bucket:
 //
 //   batches   numbered from 1 without gaps, 256 to a partition key, so that they spread
 //   floor     the first batch that has not expired, the first that may not have been deleted, and

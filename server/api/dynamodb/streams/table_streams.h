@@ -1,9 +1,30 @@
-// This node's share of the work on all streams (docs/internals/decisions/table-streams.md):
+// This node's share of the work on all streams:
 //
 //   the store ─▶ StreamMarks ─▶ a report ─▶ the store of the shard's mover ─▶ ShardMover
 //
 // It also closes the streams that have been disabled, and removes them when their records have
 // expired. Backfill completes those that are being enabled. Loop thread only.
+//
+// Replicas cannot make a stream from what they store, because that includes writes that were never
+// decided. A leader that appended after its vote would lose the record in a crash, and a
+// transaction with the shard would make all writes contend for one key. So a write adds an event to
+// its item (model/tables/item_events.h). A deleted item becomes a tombstone only after its events
+// have moved, so garbage collection cannot lose them.
+//
+// Each store writes a mark in the same batch as a row with events, so marks survive crashes and
+// follow transfers. A report is an ordinary write to a row of the shard, so streams need no peer
+// message. One replica of that row is the shard's mover, whose store shows it the report. A hash of
+// the stream chooses it, so that movers spread.
+//
+// An idle stream makes no requests until a batch is due to expire. A full disk refuses batches, so
+// events wait in their items, while trims and expiry use the reserve. The floor also holds the
+// position after the last expired record, because shards never end, and a consumer at that position
+// has missed nothing.
+//
+// Each stream has its own setting, which outlasts its table. DeleteTable removes the table at once,
+// but nodes keep its items until its draining streams have closed. Waiting in DeleteTable instead
+// would miss concurrent writes, and would stop when its node does. The batches of a draining stream
+// may use the reserve, because deleting a table must free a full disk.
 #pragma once
 
 #include <cstdint>

@@ -8,6 +8,9 @@
 // A stream that is enabled on a live table needs the same votes, so that no write without an event
 // can be decided later.
 // Loop thread only.
+//
+// A rebuild is a backfill under a new id, and writers keep the old entries until no member reads
+// them.
 #pragma once
 
 #include <cstdint>

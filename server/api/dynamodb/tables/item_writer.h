@@ -1,8 +1,34 @@
-// Writes items, alone or in transactions, and keeps their indexes exact
-// (docs/internals/decisions/tables.md). Loop thread only.
+// Writes items, alone or in transactions, and keeps their indexes exact. Loop thread only.
 //
 // The errors of both calls are those of the node, and: kConflict if the table has been deleted;
 // kBusy with nothing written; kUnknownOutcome if the write may have been done.
+//
+// An item is a key in a hidden bucket, so Paxos, transactions, repair, regions and backups carry it
+// unchanged. Its token depends only on the partition key, and its rows sort by the sort key. Tables
+// are linearizable by default, because DynamoDB's conditions always hold.
+//
+// An index entry and its item lie on different replicas, and a transaction for each write would be
+// slow. So an entry is only a pointer that may be stale: a key without a value, made of the index
+// key, the item's key, and a random stamp that the item stores too. A query lists entries, reads
+// their items, and places each by its present index key. A stale entry is therefore invisible, and
+// an index is complete if every entry reaches a majority before its item.
+//
+// A query must not miss an item whose index key changes meanwhile. So it also follows a tombstone
+// on which the replicas disagree, and lists its earlier rows again if new tombstones appear.
+//
+// The leader of an item must never wait for another partition. A write that keeps its index keys
+// inherits their stamps, and costs nothing more. Otherwise the receiving node first writes the
+// entries, which are valid for one epoch of the item (model/tables/item_command.h). The same rule
+// serves transactions. Writes whose index key depends on the old value, such as a score, may have
+// to prepare again, so they take turns.
+//
+// A global table has no votes. Each write takes new stamps, and removes the entries of the siblings
+// that it replaces. Entries of failed writes stay, invisible, until a rebuild.
+//
+// Other designs for indexes:
+//   - If each store indexed its own rows, every query would ask most members.
+//   - Copies that are updated afterwards lag, and need their own repair.
+//   - Copies that are written in a transaction take four rounds, and rule out global tables.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,10 @@
 // What all parts of one request on tables share, however many requests to the node it takes. A
 // value.
+//
+// The parts of a request share its age and priority. Clients overtake backfills and expiry, whose
+// latency throttles nothing. A batch or page waits for one memory charge
+// (server/memory/reply_memory.h). A batch that cannot grow ends early, because waiting would hold
+// its memory.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,21 @@
 // Deletes the items that have expired, and reads the indexes, which removes the entries of failed
-// writes (docs/internals/decisions/tables.md#expiry).
+// writes.
 //
 // The node learns when an item expires as its store takes the write. It reads a partition only for
 // the items that it has not seen or has had no memory for, and only as its first replica. Reading
 // has a budget of CPU time, and tables take turns. Loop thread only.
+//
+// The first healthy replica deletes an item that is due, and the others ten seconds later, because
+// the first may have missed the write or restarted. An index by expiry time would survive restarts,
+// but would add two replicated writes to each renewal.
+//
+// The first replica also reads its partitions after a start and once a day. It reads indexes every
+// hour, to remove stale entries. All this reading shares a budget of half a percent of a core,
+// estimated from rows and bytes. Each deleted item adds to its table's budget, so that expiry keeps
+// up with the writers.
+//
+// Every query skips the tombstones in its range, so those of items are removed after ten minutes,
+// and those of index entries after ten seconds, instead of reap_minutes.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,13 @@
-// MOVE: a key goes to another database (docs/internals/decisions/connection-order.md#move).
+// MOVE: a key goes to another database.
+//
+// Two databases have two logs, and MOVE is too rare to justify a commit protocol between them. It
+// creates the copy if the destination is absent, and deletes the source if that is unchanged. Both
+// leaders also hold other requests for the key back, so that nobody sees two keys and a busy key
+// can move (node/features/log/move_holds.h).
+//
+// If the source changes nevertheless, the copy stays, because it cannot be told from a client's
+// write of the same content. Only in a destination without a log is an unchanged copy removed, so
+// that the MOVE can begin again.
 #include <algorithm>
 #include <array>
 #include <cstdint>

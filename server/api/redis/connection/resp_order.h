@@ -1,6 +1,6 @@
-// The order of one connection's commands in a database with a replicated log
-// (docs/internals/decisions/connection-order.md). They take effect in the order of their arrival,
-// however the nodes delay, refuse or resend requests, because only one of these is in flight:
+// The order of one connection's commands in a database with a replicated log. They take effect in
+// the order of their arrival, however the nodes delay, refuse or resend requests, because only one
+// of these is in flight:
 //
 //   one command       as a request, or as steps
 //   some reads        singly or in runs; a reply that overtakes another one is dropped, and its
@@ -10,6 +10,18 @@
 // After a temporary failure, the commands that have arrived behind it are refused.
 //
 // It has no socket and no clock, and its host bounds the number of commands. Loop thread only.
+//
+// A request can be delayed at a dozen places before the leader's vote, and keeping the order at
+// each of them would leave gaps in between. The leader still lines up each connection's requests
+// (node/features/log/connection_order.h), and so does admission. That makes repeated reads rare.
+//
+// A batch records its replies with its writes, so a resent read returns what it saw the first time.
+// A batch therefore ends when its commands and their expected replies reach 1 MiB. Each database
+// has its own log, so a pipeline waits for a vote at each change of database.
+//
+// A failed pipeline gets errors instead of being closed, because some libraries resend unanswered
+// commands. If the pipeline is still arriving, its end is unknown, so the connection closes. SELECT
+// still runs, because later writes could otherwise go to the wrong database.
 #pragma once
 
 #include <cstddef>

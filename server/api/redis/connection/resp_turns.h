@@ -1,6 +1,6 @@
-// Busy Redis connections take turns while the node has a quiet one
-// (docs/internals/decisions/turns.md). Every queue behind the parser serves its requests in order,
-// so a quiet client waits for all work in flight. This class bounds that work:
+// Busy Redis connections take turns while the node has a quiet one. Every queue behind the parser
+// serves its requests in order, so a quiet client waits for all work in flight. This class bounds
+// that work:
 //
 //   free ── busy, beside a quiet client ──▶ in line ──▶ has its turn ── all answered ──▶ free
 //
@@ -8,6 +8,28 @@
 // long as that makes them hardly slower, as with a slow disk or a distant leader.
 //
 // No socket and no clock: time is passed in. Loop thread only.
+//
+// Priorities in those queues would not help, because a read has to wait for the vote on the writes
+// that ran before it. Nor would a limit for each event-loop iteration, as in Redis: parsing is
+// cheap, so the queues would fill during one vote.
+//
+// A unit is one command, 1 KiB of its request or of the connection's usual reply, or eight
+// arguments. A quiet connection has at most 32 units in flight, and a busy one has recently sent
+// 2,048 beyond that. A turn is at least 64 units or one command, and ends with its last reply or
+// after 100 ms.
+//
+//   - Turns apply only for a second after a quiet client's command. Small batches cost more for
+//     each command, so a loader that delays nobody keeps its large ones. An occasional pipeline is
+//     never divided.
+//   - All busy connections share one budget, so fifty loaders delay a quiet client no more than
+//     four.
+//   - The budget follows the time of a turn. A fixed one would stop a loader almost completely on a
+//     slow disk or with a distant leader. The node regularly times the smallest turn by itself, and
+//     lets turns grow and overlap until they take 1.5 times as long.
+//
+// A node knows only its own clients. A loader at a node without quiet clients is not limited, and
+// neither are native and HTTP clients. One command, transaction or script is never divided here,
+// and a costly one with a short request and reply counts as one unit.
 #pragma once
 
 #include <cstddef>

@@ -10,6 +10,11 @@
 // Memory. Lua 5.1 cannot collect garbage within an allocation. So the allocation that passes the
 // limit is granted, and a full collection follows as soon as Lua allows one. The run is stopped if
 // the live data exceeds the limit. Until then garbage and new data may take the limit once each.
+//
+// Scripts run on the event loop, so even Lua's libraries and compiler must be interruptible. The
+// linker redirects the functions that Lua's long loops pass through, such as allocation, to
+// server/api/redis/lua/lua_internals.cc, and a timer signal marks the deadline. Lua's pattern
+// matcher calls none of those functions, so Eddy replaces it.
 #pragma once
 
 #include <atomic>

@@ -4,6 +4,9 @@
 //
 // While a logged database has such clients, this node reads from it once a second. The reply needs
 // a majority, and follows the leader's messages. Loop thread only.
+//
+// That reply proves that no message is missing. A failure detector could not, and it would not get
+// an idle log a new leader.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // Publish and subscribe. A message takes its place in the log of its client's database, or goes
-// straight to the other nodes (docs/internals/decisions/connection-order.md#messages).
+// straight to the other nodes (node/features/log/messages/log_messages.h).
 #include <array>
 #include <span>
 #include <string>

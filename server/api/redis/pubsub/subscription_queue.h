@@ -1,11 +1,14 @@
-// Gives SUBSCRIBE, UNSUBSCRIBE and their kin a place in the log of their client's database
-// (docs/internals/decisions/connection-order.md#subscriptions). The commands of one database that
-// wait together form a group, and one group is under way at a time:
+// Gives SUBSCRIBE, UNSUBSCRIBE and their kin a place in the log of their client's database. The
+// commands of one database that wait together form a group, and one group is under way at a time:
 //
 //   announced to the peers ──▶ lease holders know it ──▶ the leader publishes its id ──▶ confirmed
 //
 // It takes effect here when that marker arrives among the log's messages. Without a log or a
 // majority, it takes effect as soon as the lease holders know it. Loop thread only.
+//
+// A PUBLISH skips the log only while its node holds a one-second lease on every other node's
+// subscriber counts. A subscription waits until the lease holders know of it, so a silent node
+// delays it by at most a second. Asking the leader would slow every PUBLISH without subscribers.
 #pragma once
 
 #include <chrono>
