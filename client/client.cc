@@ -306,13 +306,6 @@ void Client::Core::OnReply(NodeIndex node, wire::ClientReply reply, TimePoint no
   }
   const Code code = reply.error->code;
   operation.node.reset();
-  const size_t members = pool_.layout() == nullptr ? SIZE_MAX : pool_.layout()->members().size();
-  if (const auto n = wire::ReplicasInRefusal(*reply.error);
-      n && wire::ResolveQuorumNames(std::min(*n, members), &operation.request.quorum)) {
-    operation.retry_at = now;
-    next_due_ = std::min(next_due_, now);
-    return;
-  }
   operation.last = std::move(reply);
   if (!IsWorthRetrying(code)) return GiveUp(at);
   operation.coordinator.reset();

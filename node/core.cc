@@ -530,9 +530,8 @@ void Node::Core::Tick(Now now) {
   parked_.Tick(context, this, [&](const Awaited& awaited) {
     if (awaited.kind == Awaited::Kind::kMove) return requests_.moves().Lasts(awaited.name);
     if (awaited.kind == Awaited::Kind::kConversion) return logs_.IsConverting(awaited.name);
-    if (awaited.kind == Awaited::Kind::kHome)
-      return IsChanging(regions_.HomeStateOf(context, awaited.name));
-    return awaited.kind == Awaited::Kind::kEndOfPause && commands_.pause().Lasts(now.monotonic);
+    return awaited.kind == Awaited::Kind::kHome &&
+           IsChanging(regions_.HomeStateOf(context, awaited.name));
   });
   tombstones_.Tick(context);
   FollowReadiness();

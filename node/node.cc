@@ -128,12 +128,6 @@ void Node::NoteScriptTime(Now now, MonotonicTime since) {
   core_->scripts.Note(since, now.monotonic);
 }
 
-void Node::PauseTransactions(Now now, Duration length) {
-  core_->commands().pause().Begin(now.monotonic, length);
-}
-PauseState Node::pause_state(Now now) const {
-  return core_->commands().PauseStateAt(now.monotonic);
-}
 void Node::NoRoom(bool refused, bool caches_too) {
   if (std::exchange(core_->no_room, refused) && !refused) core_->lease.EndRounds();
   core_->health().UpdateStanding();

@@ -145,9 +145,6 @@ class Node {
   void SetSizeEstimator(SizeEstimator estimate);
   // Without one, only the replies that have not left the node delay the next large one.
   void SetReplyRoom(ReplyRoom has_room);
-  // New transactions and scripts wait so long; zero: they wait no longer.
-  void PauseTransactions(Now now, Duration length);
-  PauseState pause_state(Now now) const;
   // Deadlines, hedges, lease renewal.
   void Tick(Now now);
   // The most that may pass from now to the next Tick.

@@ -72,15 +72,6 @@ struct AnswerTimes {
   bool slow = false;
 };
 
-// Of a pause of transactions (node/features/commands/transactions/transaction_pause.h).
-struct PauseState {
-  bool paused = false;
-  uint64_t running = 0;  // transactions and scripts that this node runs or finishes
-  // Changes whenever it begins one of them, and with a restart. A reader that meets a lock makes it
-  // finish a transaction even during a pause.
-  uint64_t activity = 0;
-};
-
 // Cheap to make, so it may be polled.
 struct HealthFigures {
   bool is_slow = false;  // unlike the penalty, this ends soon after its cause

@@ -50,11 +50,6 @@ bool WritesMetadata(const wire::ClientRequest& request) {
 }
 
 Status CheckMetadataIsKept(const Services& node, const wire::ClientRequest& request) {
-  if (node.view.common_format < storage::kFormatOfMetadata) {
-    return Fail(Code::kUnsupported,
-                "nothing written: the cluster keeps metadata once its upgrade is finished; see "
-                "'eddyctl upgrade status'");
-  }
   const bool restores = std::holds_alternative<wire::RestoreAction>(request.action);
   if (restores || node.buckets.Find(request.bucket).metadata) return {};
   return Fail(Code::kInvalidArgument,

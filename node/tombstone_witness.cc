@@ -78,7 +78,7 @@ void TombstoneWitness::Tick(OpContext& context) {
     commands_.unsettled().AskForRound(context, key, 0);
   }
   const bool may_reap = IsSettled() && !rounds_.is_behind();
-  if (const auto asked = reaper.Tick(context, may_reap, node_.view.common_format)) {
+  if (const auto asked = reaper.Tick(context, may_reap)) {
     Receive(context, kSelf, *asked);
   }
   const auto lives = [&](uint64_t op) { return Lives(op); };

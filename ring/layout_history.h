@@ -27,8 +27,6 @@ class LayoutHistory {
   // Only the size of the live layouts is limited, so that the history fits in a message: thousands
   // of layouts for a small ring.
   static constexpr size_t kLayoutBytesMax = size_t{3} << 20;
-  // The most live layouts that version 0.5 reads.
-  static constexpr size_t kLiveMaxOfFormat19 = 4;
 
   // Of a cluster at its beginning: everybody goes by the only layout.
   explicit LayoutHistory(Layout only);

@@ -134,7 +134,6 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
             random),
       slow_(setting.slow),
       keys_(random.Fork()) {
-  store_.UseFormat(view.common_format);
   node_.SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return store_.Peek(key, tier); });
   node_.SetReplicaReader(
@@ -366,10 +365,7 @@ void Shard::Deliver(NodeId from, wire::PeerMessage&& message) {
   LookAtBegun();
 }
 
-void Shard::Follow(cluster::View view) {
-  store_.UseFormat(view.common_format);
-  node_.Follow(host_.now(), std::move(view));
-}
+void Shard::Follow(cluster::View view) { node_.Follow(host_.now(), std::move(view)); }
 
 void Shard::Follow(node::BucketTable buckets) {
   auto former_trees = buckets_.TreeNamesReplacedBy(buckets);

@@ -1,7 +1,7 @@
 eddy_library(eddy_storage
   SOURCES records/apply.cc features/change_log.cc damage.cc features/event_marks.cc fetch.cc trees/hash_tree.cc hints/hint_key.cc
           hints/hint_note.cc
-          identity.cc features/voted/intent.cc inspection.cc trees/kept_trees.cc records/key.cc memory_engine.cc records/record_cache.cc
+          identity.cc migration.cc features/voted/intent.cc inspection.cc trees/kept_trees.cc records/key.cc memory_engine.cc records/record_cache.cc
           records/record_codec.cc scan.cc
           features/voted/chunk_log.cc
           features/chunk_summaries.cc features/undo/rewound_engine.cc
@@ -33,7 +33,7 @@ endif()
 eddy_library(eddy_rocks_engine
   SOURCES rocks/wal/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/wal/rocks_log_check.cc
           rocks/wal/rocks_log_format.cc rocks/wal/rocks_log_mend.cc
-          rocks/rocks_memtable.cc rocks/salvage/rocks_meta_copy.cc rocks/rocks_old_checkpoint.cc rocks/rocks_open.cc rocks/rocks_options.cc
+          rocks/rocks_memtable.cc rocks/salvage/rocks_meta_copy.cc rocks/rocks_open.cc rocks/rocks_options.cc
           rocks/rocks_warning_log.cc
           rocks/rocks_pacer.cc rocks/salvage/rocks_reclaim.cc rocks/salvage/rocks_recovery.cc rocks/salvage/rocks_salvage.cc
           rocks/wal/rocks_synced_mark.cc

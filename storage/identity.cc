@@ -10,6 +10,7 @@
 #include "storage/features/chunk_summaries.h"
 #include "storage/hints/hint_key.h"
 #include "storage/hints/hint_note.h"
+#include "storage/migration.h"
 #include "storage/records/record_codec.h"
 #include "storage/witnessed_leases.h"
 
@@ -26,11 +27,10 @@ constexpr std::string_view kCleanRow = "clean";
 constexpr std::string_view kLayoutsRow = "layouts";
 constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
+// In a backup that an older eddyctl has made, one of these holds the real format and settings.
 constexpr std::string_view kMaskedRow = "masked";
-// Versions 0.4 and 0.5 look behind the first mask, and would refuse the format that they find.
 constexpr std::string_view kSecondMaskedRow = "masked-2";
 constexpr std::string_view kLayoutLogRow = "layout-log";
-constexpr std::string_view kRowsFormatRow = "rows-format";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
 constexpr std::string_view kRemovalsRow = "removals";
@@ -238,21 +238,13 @@ Result<uint32_t> FormatOf(Engine* engine) {
   ByteReader reader(**row);
   const uint32_t format = reader.U32();
   if (!reader.AtEnd()) return Damaged(kFormatRow);
-  if (format < kFormatFounded || format > kFormatVersion) {
+  if (format == 0 || format > kFormatVersion) {
     return Fail(Code::kWrongCluster,
                 fmt::format("the data directory has format {}, and this program reads up to {}: "
                             "start the version of Eddy that wrote it",
                             format, kFormatVersion));
   }
   return format;
-}
-
-Result<uint32_t> FormatOfRows(Engine* engine) {
-  Result<uint32_t> format = FormatOf(engine);
-  if (!format.has_value() || *format < kFormatOfFinishedUpgrades) return format;
-  const Result<std::optional<std::string>> row = ReadRow(engine, kRowsFormatRow);
-  if (!row.has_value()) return std::unexpected(row.error());
-  return row->has_value() ? ByteReader(**row).U32() : *format;
 }
 
 Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random) {
@@ -269,7 +261,9 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
                     .votes = {}};
   Lease& lease = identity.lease;
   std::optional<uint64_t> clean;
-  WriteBatch batch;
+  Result<WriteBatch> migration = MigrationOf(engine, *founded_as);
+  if (!migration.has_value()) return std::unexpected(migration.error());
+  WriteBatch batch = *std::move(migration);
   if (*founded_as != 0) {
     if (Status ours = CheckOwner(engine, owner, &identity.node); !ours.has_value()) {
       return std::unexpected(ours.error());
@@ -324,7 +318,6 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
   } else {
     lease.actor = random->NextId<ActorId>();
     if (owner.node.IsNone()) identity.node = random->NextId<NodeId>();
-    batch.push_back(Write{Space::kMeta, FormatRowKey(), FormatRowValue(kFormatFounded)});
     std::string cluster;
     AppendBytes(&cluster, owner.cluster);
     batch.push_back(PutRow(kClusterRow, std::move(cluster)));
@@ -400,19 +393,6 @@ Result<DirectoryIdentity> PeekIdentity(Engine* engine) {
   return identity;
 }
 
-WriteBatch MaskIdentity(uint32_t format, const std::string& settings, uint32_t tool_format) {
-  std::string real;
-  AppendU32(&real, format);
-  AppendBytes(&real, settings);
-  // No layouts, and the header of settings (node/cluster/settings.cc) in a format that is too new.
-  std::string too_new;
-  AppendBytes(&too_new, "");
-  AppendBytes(&too_new, std::string{'S', static_cast<char>(format)});
-  const std::string_view mask = tool_format > kFormatOfMask ? kSecondMaskedRow : kMaskedRow;
-  return {PutRow(mask, std::move(real)), PutRow(kSettingsRow, std::move(too_new)),
-          Write{Space::kMeta, FormatRowKey(), FormatRowValue(tool_format)}};
-}
-
 Status CloseIdentity(Engine* engine, lattice::History history) {
   // First what was not logged, so that the mark never precedes what it vouches for.
   if (Status status = engine->Flush(); !status.has_value()) return status;
@@ -464,13 +444,6 @@ std::string RemovalsRowValue(const RemovalMarks& marks) {
 }
 std::string LayoutLogRowKey() { return std::string(kLayoutLogRow); }
 std::string LayoutLogRowValue(std::string log) { return Sealed(kLayoutLogRow, std::move(log)); }
-std::string RowsFormatRowKey() { return std::string(kRowsFormatRow); }
-std::string RowsFormatRowValue(uint32_t format) {
-  std::string value;
-  AppendU32(&value, format);
-  return Sealed(kRowsFormatRow, std::move(value));
-}
-
 std::string FormatRowKey() { return std::string(kFormatRow); }
 std::string FormatRowValue(uint32_t format) {
   std::string value;

@@ -89,11 +89,8 @@ bool Store::Execute(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* res
 
 bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   if (!meta->actor.IsNone()) actor_ = meta->actor;
-  NeedFormat(meta->format);
-  if (meta->directory_format > directory_format_) {
-    directory_format_ = meta->directory_format;
-    StageFormats();
-  }
+  if (meta->directory_format != 0)
+    StageMeta(FormatRowKey(), FormatRowValue(meta->directory_format));
   if (undo_.active()) SaveMetaRow(call.verb->key);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));

@@ -131,9 +131,6 @@ class Store {
     return verb.uses_reserve || (spares_caches_ && census_.IsInCache(verb.key));
   }
 
-  // The newest disk format that may be written (node/cluster/common_format.h).
-  void UseFormat(uint32_t common_format) { common_format_ = common_format; }
-
   // Writes logged batches through `journal`, which must outlive the store.
   void JournalTreesIn(TreeJournal* journal) { journal_ = journal; }
   // The settings of buckets have just changed. `former`: how the trees were named until now; null
@@ -281,10 +278,6 @@ class Store {
   // Before a row of a table changes to `record`.
   void StageMark(const StoreVerb& verb, const Found& found, std::string_view record);
   void StageMeta(std::string key, std::optional<std::string> value);
-  // What this turn writes is of this format.
-  void NeedFormat(uint32_t format);
-  // Raises the stored formats to format_ and directory_format_.
-  void StageFormats();
   // What ends the damage of a row that nobody else holds: it goes, unless it reads well after all.
   void DropIfBad(const std::string& key);
   // A row of Space::kData is bad. nullopt: nobody else has what it had, so there is nothing to do.
@@ -326,11 +319,9 @@ class Store {
   HintLedger hints_;
   Damage damage_;
   Census census_;
-  ChunkSummaries summaries_{engine_};
   UndoLog undo_;
   std::optional<Error> refuse_new_values_;
   bool spares_caches_ = false;
-  uint32_t common_format_ = kCommonFormatMin;
   RecordSizes* sizes_ = nullptr;  // null: nobody asks
   RowObserver table_rows_;        // likewise
   EventObserver events_;          // likewise
@@ -347,9 +338,6 @@ class Store {
   // made before their maker heard of it say otherwise.
   uint64_t forgotten_ = 0;
 
-  // What the directory is known to say of its format; 0: it was not looked at yet.
-  uint32_t format_ = 0;
-  uint32_t directory_format_ = 0;  // at least format_, which is that of the rows
   // Something was written that is not in the log, so a sync does not cover every stored record.
   bool wrote_unlogged_ = false;
 

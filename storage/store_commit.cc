@@ -49,10 +49,7 @@ void Store::ExpectWrites(size_t first) const {
 
 Status Store::WriteTurn() {
   const bool writes_undo = undo_.has_writes();
-  if (writes_undo) {
-    NeedFormat(kFormatOfUndo);
-    undo_.TakeWrites(&logged_batch_);
-  }
+  if (writes_undo) undo_.TakeWrites(&logged_batch_);
   StageSummaries();
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];
@@ -68,8 +65,6 @@ Status Store::WriteTurn() {
     if (staged.write.space != Space::kMeta) FinishWrite(&staged);
     WriteBatch& batch = staged.logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
     batch.push_back(turn_.Take(i));
-    // Last, because it may add a write, which moves `staged`.
-    if (batch.back().is_patch) NeedFormat(kFormatOfPatches);
   }
   turn_.Clear();
   Status status = WriteLogged();
@@ -82,7 +77,6 @@ Status Store::WriteTurn() {
   hint_changes_.clear();
   // What was written then, and what not, only the engine can tell.
   if (!status.has_value()) {
-    format_ = directory_format_ = 0;
     cache_.Clear();
     last_row_.Clear();
     damage_.BatchLost();

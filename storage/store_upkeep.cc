@@ -215,15 +215,12 @@ bool Store::Execute(const Call& call, const CheckVerb* /*check*/) {
 bool Store::Execute(const Call& call, const SummaryVerb* summary) {
   const StoreVerb& verb = *call.verb;
   if (summary->step == SummaryVerb::Step::kBegin) {
-    const Result<uint32_t> stored = FormatOfRows(engine_);
-    if (!stored.has_value()) return call.Refuse(stored.error());
-    const Result<bool> missing = summaries_.Begin(std::max(*stored, format_));
-    if (!missing.has_value()) return call.Refuse(missing.error());
-    return call.Answer({.id = verb.id, .record = std::string(), .summaries_missing = *missing});
+    const Result<bool> has_all = HasAllSummaries(engine_);
+    if (!has_all.has_value()) return call.Refuse(has_all.error());
+    return call.Answer({.id = verb.id, .record = std::string(), .summaries_missing = !*has_all});
   }
   if (summary->step == SummaryVerb::Step::kFinish) {
-    NeedFormat(kFormatOfSummaries);
-    turn_.AddMeta(ChunkSummaries::Finish());
+    turn_.AddMeta(AllSummariesRow());
   } else {
     const Place place{Space::kData, verb.key};
     std::string row;
@@ -241,10 +238,9 @@ bool Store::Execute(const Call& call, const SummaryVerb* summary) {
 }
 
 void Store::StageSummaries() {
-  // NeedFormat may append to the turn.
-  for (size_t i = 0, staged = turn_.size(); i < staged; ++i) {
+  for (size_t i = 0; i < turn_.size(); ++i) {
     WriteBatch& batch = turn_[i].logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
-    if (summaries_.Derive(turn_[i].write, &batch, turn_[i].digest)) NeedFormat(kFormatOfSummaries);
+    AppendSummary(turn_[i].write, &batch, turn_[i].digest);
   }
 }
 

@@ -278,7 +278,7 @@ Status Store::LimitHint(const StoreVerb& verb, std::string_view stored,
       return {};
     const bool may_note =
         verb.hint_overflow == HintOverflow::kNote || (offered && RecordDigest(*record) == *offered);
-    if (!may_note || common_format_ < kFormatOfHintNotes || !hints_.HasRoomForNote(owner)) {
+    if (!may_note || !hints_.HasRoomForNote(owner)) {
       hints_.CountRefusal(owner, /*is_dropped=*/is_replica);
       return Fail(Code::kBusy,
                   fmt::format("this node keeps {} bytes of hints for that replica already "
@@ -360,7 +360,6 @@ void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_vie
   const bool is_unknown = found.damage.has_value();  // the stored row cannot be read
   const bool had_events = EventsIn(key, found.stored.record).has_value();
   if (!events && !had_events && !is_unknown) return;
-  if (events) NeedFormat(kFormatOfTableStreams);
   if (events.has_value() != had_events || is_unknown) {
     Write mark = MarkWrite(key, events.has_value());
     StageMeta(std::move(mark.key), std::move(mark.value));
@@ -373,56 +372,12 @@ void Store::StageMeta(std::string key, std::optional<std::string> value) {
   turn_.AddMeta({Space::kMeta, std::move(key), std::move(value)});
 }
 
-void Store::NeedFormat(uint32_t format) {
-  if (format <= std::max(format_, kFormatFounded)) return;
-  format_ = format;
-  StageFormats();
-  if (auto row = summaries_.NoteFormat(format)) turn_.AddMeta(*std::move(row));
-}
-
-void Store::StageFormats() {
-  const Result<uint32_t> said = FormatOf(engine_);
-  // A row that cannot be read may name any format in use, and a lower one would let older versions
-  // in.
-  const uint32_t stored = said.value_or(common_format_);
-  const bool has_both = stored >= kFormatOfFinishedUpgrades;
-  format_ = std::max(format_, has_both ? FormatOfRows(engine_).value_or(stored) : stored);
-  directory_format_ = std::max({directory_format_, format_, stored});
-  if (directory_format_ != said) StageMeta(FormatRowKey(), FormatRowValue(directory_format_));
-  if (directory_format_ >= kFormatOfFinishedUpgrades) {
-    StageMeta(RowsFormatRowKey(), RowsFormatRowValue(format_));
-  }
-}
-
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                         Logging logging, size_t bytes_before, bool background,
                         std::optional<WallTime> died_at, std::string_view patch,
                         std::optional<Digest> digest) {
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
-  NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
-  if (HasFields(record)) {
-    if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
-    // A blind addition is never written as a patch, so large records need no scan.
-    if (format_ < kFormatOfBlindAdditions && patch.empty() && HasBlindAdditions(record)) {
-      NeedFormat(kFormatOfBlindAdditions);
-    }
-    if (format_ < kFormatOfMetadata && HasMetadata(record)) NeedFormat(kFormatOfMetadata);
-  }
-  if (place.space == Space::kHints && IsHintNote(record)) NeedFormat(kFormatOfHintNotes);
-  const std::string_view key = RecordKeyIn(place.space, place.key);
-  if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
-  if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
-  if (format_ < kFormatOfTableStreams && IsStreamBucket(BucketIn(key))) {
-    NeedFormat(kFormatOfTableStreams);
-  }
-  if (IsVoted(record) && IsLogKey(key)) NeedFormat(FormatOfLogRow(record));
-  // Its key, too, is one that older versions cannot read.
-  const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
-  if (types::IsOfConsumers(chunk)) NeedFormat(kFormatOfConsumerChunks);
-  if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);
-  if (!chunk.empty())
-    NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);
   StagedWrite* staged = turn_.FindRecord(place.space, place.key);
   if (staged == nullptr) {
     staged = &turn_.AddRecord(place.space, place.key);

@@ -116,7 +116,6 @@ class Turns {
     no_room_ = std::move(error);
   }
 
-  void UseFormat(uint32_t common_format) { store_->UseFormat(common_format); }
   void FollowBuckets(TreeKeeper::Naming former) { store_->FollowBuckets(std::move(former)); }
   const Census& census() const { return store_->census(); }
   UndoLog& undo() { return store_->undo(); }

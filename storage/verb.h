@@ -192,7 +192,7 @@ struct ScanVerb {
   bool is_strict = false;
   // Requires a strict scan within one token. The page's `next` is the greatest key that is left.
   bool descends = false;
-  // The store sets it for the `bucket` of a colocated database, from kFormatOfLiveListings on.
+  // The store sets it for the `bucket` of a colocated database.
   bool skips_tombstones = false;
   // For a range within one partition: the rows that these Merkle trees count are not wanted, so
   // the store may leave them out.
@@ -270,9 +270,7 @@ struct PutMetaVerb {
   // Of the actor's row: whose dots are ours from this verb on. What the actor before it has written
   // is then as good as anybody's.
   ActorId actor = {};
-  // The least that the directory must have for this row; 0: any.
-  uint32_t format = 0;
-  // Likewise, but only to keep older programs out (kFormatOfFinishedUpgrades).
+  // Not 0: the directory has this format from this row on, which keeps older programs out.
   uint32_t directory_format = 0;
   // Atomically with this row, every range of tokens becomes damaged (storage/damage.h).
   bool damages_all = false;

@@ -23,7 +23,7 @@ eddy_library(eddy_tools
           backup/restore/restore_work.cc backup/restore/restore_writer.cc
           ctl/cluster_access.cc ctl/confirm.cc
           backup/create/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore/restore_settings.cc
-          backup/backup_history.cc backup/create/backup_pause.cc backup/covered_times.cc backup/history_summary.cc
+          backup/backup_history.cc backup/covered_times.cc backup/history_summary.cc
           backup/restore/rewound_nodes.cc
           backup/catalog/backup_marks.cc backup/catalog/backup_notes.cc backup/catalog/bucket_sources.cc
           backup/catalog/cluster_lineage.cc

@@ -156,13 +156,6 @@ inline Offset<flat::Error> ToError(FlatBufferBuilder* builder, const std::option
   return error ? ToError(builder, *error) : Offset<flat::Error>();
 }
 
-// Older versions send no reason, so for them it is derived from the text.
-inline Reason ReasonOf(const flat::Error& error, std::string_view text) {
-  if (error.reason()) return static_cast<Reason>(*error.reason());
-  if (text.contains("CROSSSLOT")) return Reason::kCrossSlot;
-  return text.starts_with("WRONGTYPE") ? Reason::kWrongType : Reason::kNone;
-}
-
 // Requires non-null.
 inline Result<Error> FromError(const flat::Error* error) {
   std::string text = FromText(error->text(), kErrorTextBytesMax);
@@ -172,7 +165,7 @@ inline Result<Error> FromError(const flat::Error* error) {
     return Fail(Code::kUnsupported, "an error of a newer version, number " + std::to_string(code) +
                                         (text.empty() ? "" : ": " + text));
   }
-  const Reason reason = ReasonOf(*error, text);
+  const auto reason = static_cast<Reason>(error->reason().value_or(0));
   return Error{static_cast<Code>(code), std::move(text), reason};
 }
 inline Status FromError(const flat::Error* error, std::optional<Error>* out) {

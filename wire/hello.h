@@ -35,8 +35,6 @@ struct Hello {
   uint32_t payload_bytes_max = 0;
   // That its datagrams are sealed with; said to other nodes alone, and only under TLS.
   std::string gossip_key;
-  // Whether other nodes may ask it admin calls; an older version takes such a frame for an error.
-  bool answers_nodes = false;
   // Where clients reach it, if not at `doors` (server/api/native/announcement.h).
   std::optional<ring::Doors> announced;
   // When the node's process started, by its own clock (server/peers/second_copy.h); zero: unknown.

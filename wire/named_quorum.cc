@@ -26,25 +26,4 @@ Result<uint8_t> ParseQuorumSize(std::string_view text) {
   return size;
 }
 
-std::optional<size_t> ReplicasInRefusal(const Error& refusal) {
-  constexpr std::string_view kBeforeReplicas = " can never be met with n = ";
-  if (refusal.code != Code::kInvalidArgument) return std::nullopt;
-  const std::string_view text = refusal.text;
-  const size_t found = text.find(kBeforeReplicas);
-  if (found == std::string_view::npos) return std::nullopt;
-  const std::string_view size = text.substr(0, found);
-  if (!size.ends_with(" = 254") && !size.ends_with(" = 255")) return std::nullopt;
-  size_t n = 0;
-  std::from_chars(text.data() + found + kBeforeReplicas.size(), text.data() + text.size(), n);
-  return n == 0 || n >= kMajorityOfReplicas ? std::nullopt : std::optional(n);
-}
-
-bool ResolveQuorumNames(size_t replicas, QuorumOptions* quorum) {
-  const QuorumOptions before = *quorum;
-  for (std::optional<uint8_t>* size : {&quorum->r, &quorum->w, &quorum->pr, &quorum->pw}) {
-    if (size->has_value()) *size = ResolveQuorumSize(**size, static_cast<uint8_t>(replicas));
-  }
-  return *quorum != before;
-}
-
 }  // namespace eddy::wire

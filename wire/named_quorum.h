@@ -27,10 +27,4 @@ constexpr uint8_t ResolveQuorumSize(uint8_t size, uint8_t replicas) {
 // A name, in any case, or a number. kInvalidArgument says what is expected.
 [[nodiscard]] Result<uint8_t> ParseQuorumSize(std::string_view text);
 
-// A node of version 0.5 takes the two values for numbers, and refuses the request with an error
-// that names the bucket's n. This returns that n; nullopt for any other error.
-std::optional<size_t> ReplicasInRefusal(const Error& refusal);
-// Replaces the names by numbers, for sending the request again. False: it had no names.
-bool ResolveQuorumNames(size_t replicas, QuorumOptions* quorum);
-
 }  // namespace eddy::wire

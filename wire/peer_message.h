@@ -222,7 +222,6 @@ struct TreeReply {
   uint32_t subtrees = 0;       // a bit for each of these leaves that has a subtree
   bool is_filling = false;     // the sender is a new replica, and copies the partition itself
   uint32_t question = 0;       // as in the request; 0 from version 0.4
-  bool offers_filter = false;  // the sender understands `filter_part` and `spans`
   bool is_damaged = false;     // the sender may have lost records of the partition
 
   friend bool operator==(const TreeReply&, const TreeReply&) = default;

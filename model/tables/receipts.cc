@@ -111,21 +111,6 @@ std::optional<WallTime> Receipts::TrimTimeIn(std::string_view encoded) {
   return WallTime(WallTime::duration(static_cast<int64_t>(at_ms)));
 }
 
-bool Receipts::NamesArchive(std::string_view encoded) {
-  ByteReader reader(encoded);
-  reader.U64();
-  reader.Varint();
-  while (reader.ok() && !reader.AtEnd()) {
-    const uint8_t flags = reader.U8();
-    reader.U64();
-    reader.Varint();
-    const std::string_view summary = (flags & kHasSummary) != 0 ? reader.Bytes() : "";
-    if ((ByteReader(summary).U8() & kIsArchived) != 0) return true;
-    if ((flags & kHasDelta) != 0) reader.Bytes();
-  }
-  return false;
-}
-
 Receipts::Receipts(std::string_view encoded) : trim_at_(TrimTimeIn(encoded)) {
   ByteReader reader(encoded);
   item_hash_ = reader.U64();

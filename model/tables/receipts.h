@@ -66,8 +66,6 @@ class Receipts {
   // After this time, Trim drops the receipts that may hold data which the item has lost. nullopt:
   // there are none. Reads only the first bytes.
   static std::optional<WallTime> TrimTimeIn(std::string_view encoded);
-  // Whether some receipt names an archive. Copies nothing, because every stored row is asked.
-  static bool NamesArchive(std::string_view encoded);
 
   size_t size() const { return kept_.size(); }
   bool AwaitsRetry(WallTime now) const {

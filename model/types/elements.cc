@@ -112,17 +112,6 @@ Elements::Elements(const lattice::Record& record, const EditTerms& terms, const 
   Read();
 }
 
-uint64_t Elements::state() const {
-  std::string dots;
-  for (const Sibling& sibling : record_.siblings()) {
-    if (sibling.ExpiredAt(now_)) continue;
-    AppendU64(&dots, sibling.dot.actor.high);
-    AppendU64(&dots, sibling.dot.actor.low);
-    AppendU64(&dots, sibling.dot.counter);
-  }
-  return Hash64(dots, beyond_.state);
-}
-
 uint64_t Elements::fingerprint() const {
   uint64_t sum = beyond_.state;
   for (const Sibling& sibling : record_.siblings()) {

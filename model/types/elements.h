@@ -174,9 +174,7 @@ class Elements {
   }
   // The count of a HyperLogLog. Only the first call after a change reads the registers.
   int64_t Estimate() const;
-  // Another one after each change, by whomever.
-  uint64_t state() const;
-  // Likewise, but Renew leaves it the same.
+  // Another one after each change, by whomever. Renew leaves it the same.
   uint64_t fingerprint() const;
   const lattice::Record& record() const { return record_; }
   // Of an edit.

@@ -1,6 +1,6 @@
 // A key as a whole, of whatever type, to be put under another name: EDDY.DUMP shows it, and
-// EDDY.LOAD makes one of what that has shown. EDDY.REVISION tells whether it has changed. So do
-// EDDY.FINGERPRINT and EDDY.STATE, less exactly, which versions 0.2 and 0.1 use. Not for clients:
+// EDDY.LOAD makes one of what that has shown. EDDY.REVISION tells whether it has changed. So does
+// EDDY.FINGERPRINT, less exactly, which exports use. Not for clients:
 // doors make RENAME, COPY, WATCH and the like of them.
 #include "model/types/whole.h"
 
@@ -59,7 +59,6 @@ bool IsLargeCollection(const Elements& key) {
          key.type() != Type::kString;
 }
 
-void RunState(const Call& call) { call.reply.Bulk(std::to_string(call.key.state())); }
 void RunFingerprint(const Call& call) { call.reply.Bulk(std::to_string(call.key.fingerprint())); }
 
 // Of what the key shows, so a program knows it before its changes have their dots. Null for a large
@@ -156,7 +155,6 @@ std::span<const Command> WholeCommands() {
       Step("EDDY.LOAD", 3, kStore, Scope::kSize, kAddsElements, Event('g', "restore", kAlways),
            RunLoad),
       Step("EDDY.REVISION", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunRevision),
-      Step("EDDY.STATE", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunState),
   });
   return kCommands;
 }

@@ -38,7 +38,6 @@ void SyncExchange::BeginNarrowing(OpContext& context) {
       std::ranges::all_of(ranges_, &TreeComparison::Range::is_empty_here)) {
     return BeginReading(context);
   }
-  if (!peer_offers_filter_) return GiveUpNarrowing(context);
   narrowing_.emplace();
   ContinueNarrowing(context);
 }
@@ -113,7 +112,6 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
     narrowing_->Compare(below_, reply.hashes);
     return ContinueNarrowing(context);
   }
-  peer_offers_filter_ = reply.offers_filter;
   if (!reply.same && reply.hashes.size() != below_.size()) return End(Outcome::kFailed);
   const bool is_root = trees_.Next()->is_root();
   if (reply.same && is_root) {

@@ -150,7 +150,6 @@ class SyncExchange final : public Errand {
   bool is_peer_damaged_ = false;
 
   std::optional<Narrowing> narrowing_;  // while it is under way
-  bool peer_offers_filter_ = false;
   bool has_given_up_narrowing_ = false;
 
   std::vector<TreeComparison::Range> ranges_;

@@ -42,7 +42,6 @@ class SyncServer::Tree final : public Errand {
       server_.trees_.Want(now, request_.partition);
     } else if (result.record) {
       reply.known = true;
-      reply.offers_filter = true;
       reply.is_damaged = server_.anti_entropy_.IsMending(request_.partition);
       reply.same = request_.filter_part == 0 && result.hashes.front() == request_.hash;
       if (!reply.same) reply.hashes.assign(result.hashes.begin() + 1, result.hashes.end());

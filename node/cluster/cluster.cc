@@ -6,30 +6,9 @@
 
 #include <fmt/core.h>
 
-#include "base/database_properties.h"
-#include "base/ordered_bucket.h"
-#include "ring/leader_settings.h"
 #include "wire/releases.h"
 
 namespace eddy::cluster {
-
-// The oldest disk format whose programs understand these settings.
-static uint32_t DiskFormatOf(const Settings& settings) {
-  const auto some_bucket_has = [&](const char* property) {
-    const std::string member = fmt::format("\"{}\":true", property);
-    return std::ranges::any_of(settings.values(), [&](const auto& each) {
-      return each.first.starts_with("bucket/") && each.second.text.contains(member);
-    });
-  };
-  const auto is_stream = [](const auto& each) { return each.first.starts_with("stream/"); };
-  if (std::ranges::any_of(settings.values(), is_stream)) return storage::kFormatOfTableStreams;
-  if (some_bucket_has(kGivesUpLog)) return storage::kFormatOfLogRemoval;
-  if (some_bucket_has(kHoldsTables)) return storage::kFormatOfTablePlacement;
-  if (settings.replicas_from() != 0) return storage::kFormatOfCancelledReplicas;
-  if (settings.Find(ring::LeaderSettings::kName) != nullptr) return storage::kFormatOfCandidacy;
-  return settings.format() == Settings::kFormatFirst ? storage::kFormatOfSettings
-                                                     : storage::kFormatOfLaterSettings;
-}
 
 Cluster::Cluster(Options options, ring::Member self, const storage::Identity& identity,
                  Random random)
@@ -326,11 +305,9 @@ Status Cluster::FinishUpgrade(Now now, const Orderer& orderer) {
 // --- What goes out
 
 void Cluster::WriteRows() {
-  const auto write = [this](uint64_t id, std::string key, std::string row, uint32_t format = 0) {
+  const auto write = [this](uint64_t id, std::string key, std::string row) {
     effects_.verbs.push_back(storage::StoreVerb{
-        .id = id,
-        .key = std::move(key),
-        .action = storage::PutMetaVerb{.value = std::move(row), .format = format}});
+        .id = id, .key = std::move(key), .action = storage::PutMetaVerb{.value = std::move(row)}});
   };
   // First, so that a new member does not store its layout without it.
   if (auto row = membership_.IsMember() ? format_.NextRow() : std::nullopt) {
@@ -340,13 +317,11 @@ void Cluster::WriteRows() {
         .id = kFormatVerb, .key = storage::CommonFormatRowKey(), .action = std::move(put)});
   }
   if (auto settings = membership_.NextRow(Membership::Row::kSettings)) {
-    // An older version of Eddy would take one decision for another.
-    write(kSettingsVerb, storage::SettingsRowKey(), storage::SettingsRowValue(*std::move(settings)),
-          DiskFormatOf(membership_.settings().now()));
+    write(kSettingsVerb, storage::SettingsRowKey(),
+          storage::SettingsRowValue(*std::move(settings)));
   }
   if (auto layouts = membership_.NextRow(Membership::Row::kLayouts)) {
-    write(kLayoutsVerb, storage::LayoutsRowKey(), storage::LayoutsRowValue(*std::move(layouts)),
-          has_regions() ? storage::kFormatOfRegions : 0);
+    write(kLayoutsVerb, storage::LayoutsRowKey(), storage::LayoutsRowValue(*std::move(layouts)));
   }
   if (auto log = membership_.NextRow(Membership::Row::kLog)) {
     write(kLogVerb, storage::LayoutLogRowKey(), storage::LayoutLogRowValue(*std::move(log)));
@@ -411,7 +386,6 @@ View Cluster::View() const {
     if (known.liveness != gossip::Liveness::kAlive && known.id != id()) {
       view.doubted.emplace(known.id, known.liveness);
     }
-    if (known.IsHere() && known.id != id()) view.present.insert(known.id);
   }
   return view;
 }

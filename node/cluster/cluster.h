@@ -66,7 +66,6 @@ class Cluster {
   NodeId id() const { return membership_.self().id; }
   // Null: this process is, and was, a member of no cluster. For people; nodes go by the view.
   const ring::LayoutHistory* layouts() const { return membership_.history(); }
-  bool has_regions() const { return layouts() != nullptr && layouts()->has_regions(); }
   // Changes whenever layouts() does.
   uint64_t layout_changes() const { return membership_.changes(); }
   // This process is to be made anew, with this number; see node/cluster/membership.h, also for all
@@ -94,9 +93,6 @@ class Cluster {
     return membership_.HeldBucketOrders();
   }
   void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, Membership::End end);
-  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const {
-    return membership_.WhoMayRefuse(changes);
-  }
   void WithdrawAll(Now now, const Orderer& orderer);
   // Whether a vote has gone too far to be withdrawn, and is not decided yet.
   bool IsUndecided() const { return membership_.IsUndecided(); }

@@ -11,7 +11,7 @@
 namespace eddy::cluster {
 
 static_assert(wire::kReleases.back().format == storage::kFormatVersion &&
-              wire::kPreviousRelease.format >= storage::kCommonFormatMin);
+              wire::kPreviousRelease.format == storage::kCommonFormatMin);
 
 CommonFormat::CommonFormat(std::string_view row, uint32_t newest)
     : newest_(newest),

@@ -22,15 +22,13 @@ enum class Count : uint8_t {
   kRefusedMalformed,
   kRefusedStranger,
   kStoreErrors,
-  kLayoutsAbandoned,
   kPartitionStepsChosen,
 };
 
 inline constexpr std::array<std::string_view, 13> kCountNames = {
-    "clusters_founded",       "layout_ballots",    "layouts_chosen", "layouts_forced",
-    "layouts_refused",        "settings_chosen",   "clocks_far_off", "refused_busy",
-    "refused_malformed",      "refused_strangers", "store_errors",   "layouts_abandoned",
-    "partition_steps_chosen",
+    "clusters_founded",  "layout_ballots",    "layouts_chosen", "layouts_forced",
+    "layouts_refused",   "settings_chosen",   "clocks_far_off", "refused_busy",
+    "refused_malformed", "refused_strangers", "store_errors",   "partition_steps_chosen",
 };
 
 using Counters = CounterArray<Count, kCountNames.size()>;

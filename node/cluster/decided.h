@@ -22,20 +22,12 @@ struct Decided {
   std::optional<uint64_t> steps = {};
   // As ring::LayoutHistory::IsFull: no other layout can follow yet.
   bool full = false;
-  // Every member is known to be of a version that counts votes by machine.
-  bool all_count_machines = false;
 
   uint64_t next() const { return newest.version() + settings + steps.value_or(0) + 1; }
 
   // Whether these members of the newest layout can make the next decision: a majority of the
-  // machines, by regions. Older versions take a majority of the members, and where machines have
-  // different numbers of cores the two need not overlap. So while a member may be older, it takes
-  // both.
-  bool IsQuorum(const std::set<NodeId>& voters) const {
-    const bool all_are_new = all_count_machines || newest.has_regions();
-    return (all_are_new || 2 * voters.size() > newest.members().size()) &&
-           newest.IsMajority(voters);
-  }
+  // machines, by regions.
+  bool IsQuorum(const std::set<NodeId>& voters) const { return newest.IsMajority(voters); }
 };
 
 }  // namespace eddy::cluster

@@ -22,7 +22,6 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
       random_(random),
       self_(std::move(self)),
       progress_(self_.id),
-      readers_(self_.id, options.newest_format),
       stage_(random_.NextId<ActorId>()),
       voting_(self_.id, identity.votes),
       layouts_durable_(identity.layouts) {
@@ -40,7 +39,6 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
   if (auto stored = LogAndOrders::Decode(identity.layout_log)) {
     log_ = std::move(stored->log);
     book_ = std::move(stored->book);
-    shares_book_ = !book_.empty();
     log_told_ = identity.layout_log;
   }
   if (history_) progress_.Begin(*history_);
@@ -158,11 +156,6 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   const auto plan = PlanOnly(changes);
   if (!plan) return std::unexpected(plan.error());
-  if (!WhoMayRefuse(changes).empty()) {
-    return Fail(Code::kUnavailable,
-                "nothing was changed: another layout needs version 0.6 on all members that stay. "
-                "Start and upgrade them, or name them as lost too");
-  }
   // It may know later steps of the partitions, which this layout would take back.
   for (const ring::Member& member : plan->layout.members()) {
     const bool is_heard = member.id == self_.id || context.connected.contains(member.id);
@@ -546,12 +539,6 @@ uint64_t Membership::SettingsStoredBy(NodeId member) const {
   return stored == settings_stored_.end() ? 0 : stored->second;
 }
 
-bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
-  return history_ && std::ranges::all_of(history_->newest().members(), [&](const auto& member) {
-           return member.id == self_.id || some.contains(member.id);
-         });
-}
-
 void Membership::Tell(Context& context, NodeId peer, Detail detail) const {
   if (IsTold()) context.Send(peer, News(context, detail));
 }
@@ -562,13 +549,7 @@ void Membership::TellAll(Context& context, Detail detail) const {
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
   waiting_.Hear(from, news.waiting);
-  readers_.Hear(from, news.disk_format);
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
-  // Only together with all that the sender knows to be decided: it may have decided some of that
-  // by a majority of the members, before its upgrade.
-  if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
-    machine_counters_.insert(from);
-  }
   if (const auto note = ring::ProgressNote::Decode(news.history)) {
     // Progress may depend on settings, such as the record of a loss, so those come first.
     if (news.settings_next > settings_.now().version() + 1) return Tell(context, from);
@@ -632,7 +613,6 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
 }
 
 void Membership::PeerUp(Context& context, NodeId peer) {
-  readers_.Forget(peer);
   // With the settings, so that a node which was away has them before it serves anybody.
   if (history_) return Tell(context, peer, Detail::kWhole);
   ask_at_ = context.now.monotonic;
@@ -655,9 +635,6 @@ void Membership::Tick(Context& context) {
       Tell(context, *next);
     }
   }
-  readers_.Tick(context);
-  may_add_table_ =
-      options_.moves_by_partition && context.common_format >= storage::kFormatOfPartitionTables;
   ReviewOrders(context.now.wall);
   ReviewStage(context);
   settings_.Review(now);

@@ -37,7 +37,6 @@
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
 #include "node/cluster/waiting_changes.h"
-#include "node/cluster/whole_ring/history_readers.h"
 #include "node/cluster/whole_ring/progress_keeper.h"
 #include "ring/former_members.h"
 #include "ring/layout_change.h"
@@ -97,9 +96,6 @@ class Membership {
   void TendOrders(Context& context, const std::function<bool(NodeId)>& is_present);
   // Tells the peers if the book has changed.
   void PublishBook(Context& context);
-  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const {
-    return readers_.WhoMayRefuse(*history_, changes);
-  }
   // Makes the next layout without a vote: for a cluster whose majority is lost for ever. Requires
   // removals alone, of as many members as make the rest a majority of those that are left. If the
   // others are not lost, there may be two layouts of one version, and each side refuses the other.
@@ -172,7 +168,8 @@ class Membership {
 
   // Whether the next layout moves the partitions one at a time. Requires a history.
   bool MovesByPartition() const {
-    return history_->table() != nullptr || (may_add_table_ && history_->live().size() == 1);
+    return history_->table() != nullptr ||
+           (options_.moves_by_partition && history_->live().size() == 1);
   }
   // Whether a change of members that removes none can begin now. Likewise.
   bool MayChangeMembers() const;
@@ -242,7 +239,6 @@ class Membership {
   void DropReadmissions(uint64_t version);
   void ReviewReversals(WallTime now);
   void DismissFailures();
-  void ShareBook();
   void EncodeLog();
   // Notes who has ordered what the newest layout has, and forgets what is not to be any more.
   void ReviewNotes();
@@ -255,8 +251,6 @@ class Membership {
   bool MayPropose() const;
   bool DataMoves() const;
   Decided decided() const;
-  // Whether every other member of the newest layout is one of these.
-  bool AllAreAmong(const std::set<NodeId>& some) const;
   void OnVote(Context& context, NodeId voter, const wire::LayoutVote& vote);
   // What is to be decided next, as far as this node has a say: settings first, for nothing has to
   // move for them. Empty: nothing.
@@ -295,7 +289,6 @@ class Membership {
   MonotonicTime tell_at_;
   NodeId told_last_;
   ProgressKeeper progress_;
-  HistoryReaders readers_;
 
   // Those who asked: to be founders with this node, or to be let in where that takes an order, or
   // cannot be as things are. One of a name.
@@ -331,7 +324,6 @@ class Membership {
   // The open orders of the book on which this node acts, each with its part of orders_.
   std::map<OrderId, std::optional<ring::LayoutChange>> held_;
   bool book_changed_ = false;
-  bool shares_book_ = false;  // the common format allows it
   std::optional<MonotonicTime> majority_since_;
   std::string log_told_;  // log_ and book_, encoded
   LogRevisions log_revisions_;
@@ -341,10 +333,7 @@ class Membership {
   Voting voting_;
   SettingsBook settings_;
   std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
-  // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
-  std::set<NodeId> machine_counters_;
 
-  bool may_add_table_ = false;  // the common format allows it
   struct OfferedSteps {
     uint64_t decision = 0;
     ring::PartitionSteps steps = {};

@@ -120,7 +120,6 @@ void Membership::JoinOrders(const LogAndOrders& theirs) {
   OrderBook both = book_;
   both.Join(theirs.book);
   if (both.Encode().size() <= OrderBook::kJoinedBytesMax) book_ = std::move(both);
-  if (!theirs.book.empty()) ShareBook();
   ReleaseEndedOrders();
   const auto waits = [this](const auto& each) { return !each.reversal && !IsCarriedOut(each); };
   for (const OrderId& id : OpenOrders(waits)) {
@@ -147,7 +146,6 @@ CancellationEnd Membership::CancelledChangeEnding() const {
 
 void Membership::EndCancelledChange(Context& context) {
   *history_ = ring::LayoutHistory(history_->newest());
-  context.counters.Add(Count::kLayoutsAbandoned);
   Changed();
   TellAll(context);
 }

@@ -213,17 +213,12 @@ std::vector<std::pair<OrderId, BucketOrder>> Membership::HeldBucketOrders() cons
   return orders;
 }
 
-void Membership::ShareBook() {
-  if (!std::exchange(shares_book_, true)) book_changed_ |= !book_.empty();
-}
-
 void Membership::EncodeLog() {
-  log_told_ = shares_book_ ? LogAndOrders{log_, book_}.Encode() : log_.Encode();
+  log_told_ = LogAndOrders{log_, book_}.Encode();
   ++log_revisions_.newest;
 }
 
 void Membership::PublishBook(Context& context) {
-  if (context.common_format >= storage::kFormatOfStoredOrders) ShareBook();
   if (!std::exchange(book_changed_, false)) return;
   EncodeLog();
   TellAll(context);

@@ -103,7 +103,7 @@ bool Membership::MayPropose() const {
   if (history_->live().size() == 2 && OwesLayout() && settings_.now().replicas_from() != 0) {
     return true;
   }
-  if (history_->IsFull() || !WhoMayRefuse(Permitted()).empty()) return false;
+  if (history_->IsFull()) return false;
   // Without the removal of what was lost for ever nothing can end. A member that leaves can wait.
   return std::ranges::any_of(Permitted(), [this](const LayoutChange& order) {
     return (order.kind == Kind::kRemove && order.id != self_.id) || order.kind == Kind::kReplace;
@@ -114,8 +114,7 @@ Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
           .steps = history_->table() != nullptr ? std::optional(history_->steps()) : std::nullopt,
-          .full = history_->IsFull(),
-          .all_count_machines = AllAreAmong(machine_counters_)};
+          .full = history_->IsFull()};
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutBallot& ballot) {

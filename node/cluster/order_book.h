@@ -89,7 +89,7 @@ struct LogAndOrders {
   LayoutLog log;
   OrderBook book;
 
-  // With an empty book that of the log, which version 0.5 reads. Otherwise
+  // With an empty book that of the log. Otherwise
   //   format(varint, = 2) log{bytes} book{bytes}
   std::string Encode() const;
   static Result<LogAndOrders> Decode(std::string_view bytes);

@@ -17,7 +17,6 @@ void SettingsBook::Restore(std::string_view row, std::optional<ring::LayoutHisto
   CHECK(known_with.has_value() && settings.has_value() && reader.AtEnd());
   now_ = *std::move(settings);
   durable_ = now_.version();
-  has_many_layouts_ = known_with->live().size() > ring::LayoutHistory::kLiveMaxOfFormat19;
   if (!layouts->has_value()) {
     *layouts = *std::move(known_with);
   } else {
@@ -63,9 +62,7 @@ std::string SettingsBook::Next(uint64_t newest_layout, bool data_moves) const {
 void SettingsBook::Learn(Settings newer) { now_ = std::move(newer); }
 
 std::optional<std::string> SettingsBook::NextRow(const ring::LayoutHistory& layouts) {
-  const bool are_many = layouts.live().size() > ring::LayoutHistory::kLiveMaxOfFormat19;
-  if ((durable() && (are_many || !has_many_layouts_)) || writing_) return std::nullopt;
-  has_many_layouts_ = are_many;
+  if (durable() || writing_) return std::nullopt;
   writing_ = now_.version();
   std::string row;
   AppendBytes(&row, layouts.Encode());
@@ -76,7 +73,6 @@ std::optional<std::string> SettingsBook::NextRow(const ring::LayoutHistory& layo
 void SettingsBook::RowWritten(bool done) {
   const uint64_t written = *std::exchange(writing_, std::nullopt);
   if (done) durable_ = written;
-  has_many_layouts_ |= !done;
 }
 
 }  // namespace eddy::cluster

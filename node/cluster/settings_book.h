@@ -64,8 +64,6 @@ class SettingsBook {
   std::vector<Waiting> orders_;
   uint64_t durable_ = 0;  // versions
   std::optional<uint64_t> writing_;
-  // The row has more layouts than version 0.5 reads, so it is rewritten once there are fewer.
-  bool has_many_layouts_ = false;
 };
 
 }  // namespace eddy::cluster

@@ -43,8 +43,6 @@ struct View {
   std::string awaits;
   // The others of whom gossip says anything but that they are alive.
   std::map<NodeId, gossip::Liveness> doubted;
-  // The others that gossip knows, and has not given up: some node has reached them lately.
-  std::set<NodeId> present;
 
   gossip::Liveness LivenessOf(NodeId id) const {
     const auto found = doubted.find(id);

@@ -24,7 +24,6 @@ void HintAnnouncer::Tick(OpContext& context) {
 }
 
 bool HintAnnouncer::Advance(OpContext& context, PeerIndex owner, Absence* absence) {
-  if (context.common_format < storage::kFormatOfHintNotes) return false;
   const auto notes = context.hints.notes().find(context.peers.IdOf(owner));
   const bool holds_hints = notes != context.hints.notes().end();
   if (absence->is_announced) {

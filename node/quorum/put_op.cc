@@ -416,7 +416,6 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
 
 void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
   const bool is_vote = coordination_.one_order;
-  if (is_vote && context.common_format < storage::kFormatOfHintNotes) return;
   // No other node can vote for a replica, so the leader keeps that hint.
   const std::optional<PeerIndex> peer =
       fallbacks_.Choose(place, is_vote ? Fallbacks::Nodes() : fallback_nodes(), context.peers);

@@ -180,15 +180,6 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
     context.peers.Took(from, work(), now - tried->at, now);
   }
   if (over_) return Over();
-  if (const auto n = error ? wire::ReplicasInRefusal(*error) : std::nullopt) {
-    // A node that was asked after it will answer, or refuse the names too.
-    if (tried != &tries_.back()) return false;
-    if (wire::ResolveQuorumNames(std::min(*n, candidates_.all().size() + 1), &request_.quorum)) {
-      *tried = {context.now.monotonic};
-      SendTo(context, from);
-      return false;
-    }
-  }
   if (not_done && IsRouted()) {
     leaders::RouteRefused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                           from, std::move(reply));

@@ -10,8 +10,6 @@ namespace {
 
 Error WaitedTooLong(Awaited::Kind kind) {
   switch (kind) {
-    case Awaited::Kind::kEndOfPause:
-      return {Code::kBusy, "nothing done: transactions are paused for a backup; try again"};
     case Awaited::Kind::kHome:
       return {Code::kBusy, "nothing done: the bucket is changing its home region; try again"};
     case Awaited::Kind::kConversion:

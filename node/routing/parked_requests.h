@@ -21,14 +21,13 @@ class Router;
 
 struct Awaited {
   enum class Kind : uint8_t {
-    kEndOfPause,  // node/features/commands/transactions/transaction_pause.h
     kHome,        // of the bucket `name` (node/features/regions/homes.h)
     kConversion,  // of the database `name` to a replicated log (node/features/log/database_logs.h)
     kVote,        // a majority of the replicas agree on the value of the key `name`
     kLock,        // a transaction releases the key `name`
     kMove,        // the hold `name` ends (node/features/log/move_holds.h)
   };
-  Kind kind = Kind::kEndOfPause;
+  Kind kind = Kind::kHome;
   std::string name = {};
 
   friend auto operator<=>(const Awaited&, const Awaited&) = default;

@@ -459,8 +459,7 @@ void Reaper::HoldUpRefused(MonotonicTime now) {
   refused_.clear();
 }
 
-std::optional<wire::QuietRequest> Reaper::Tick(OpContext& context, bool may_reap,
-                                               uint32_t common_format) {
+std::optional<wire::QuietRequest> Reaper::Tick(OpContext& context, bool may_reap) {
   may_reap_ = may_reap;
   if (step_ == Step::kIdle) return std::nullopt;
   if (!may_reap || !AllAreHere(context) || clock_is_uncertain_) {
@@ -494,8 +493,7 @@ std::optional<wire::QuietRequest> Reaper::Tick(OpContext& context, bool may_reap
     // Every member has answered with the tombstones on its disk, so any older disk has less.
     // The id of the question is the time, which tells that disk what was written after the round.
     const uint64_t number = std::max(last_confirmed_ + 1, round_);
-    return Ask(context, Step::kFencing,
-               common_format >= storage::kFormatOfRemovalRounds ? number : 0);
+    return Ask(context, Step::kFencing, number);
   }
   return std::nullopt;
 }

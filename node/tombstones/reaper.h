@@ -83,7 +83,7 @@ class Reaper final : public Activity {
   void DoubtClock(bool doubts);
   // The rounds. `may_reap`: this node is a member with sound records, and there is one layout.
   // Returns what the others were asked, which this node has to answer too.
-  std::optional<wire::QuietRequest> Tick(OpContext& context, bool may_reap, uint32_t common_format);
+  std::optional<wire::QuietRequest> Tick(OpContext& context, bool may_reap);
 
  private:
   class Batch;       // keys that the owners confirm, or remove, together

@@ -68,8 +68,7 @@ RemovalRounds::Peer& RemovalRounds::PeerAt(PeerIndex peer) {
 }
 
 bool RemovalRounds::HasNews() const {
-  const bool may_be_old = has_restarted_ && view_.common_format >= storage::kFormatOfRemovalRounds;
-  return view_.member && (marks_.completed > 0 || may_be_old);
+  return view_.member && (marks_.completed > 0 || has_restarted_);
 }
 
 std::optional<wire::RemovalNotice> RemovalRounds::Greeting() const {

@@ -11,7 +11,6 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "node/features/commands/transactions/transaction_pause.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/api/json_input.h"
@@ -74,17 +73,6 @@ AdminAnswer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
               {"trees_known", trees_known},
               {"background_percent", subject.node.background_percent()},
               {"partitions", std::move(partitions)}};
-}
-
-AdminAnswer PauseForBackup(const AdminSubject& subject, const Json& arguments) {
-  constexpr uint64_t kMsMax = node::TransactionPause::kLengthMax / std::chrono::milliseconds(1);
-  const auto ms = NumberWithin(arguments, "ms", 0, kMsMax);
-  if (!ms) return std::unexpected(ms.error());
-  if (*ms) subject.node.PauseTransactions(subject.now, std::chrono::milliseconds(**ms));
-  const node::PauseState state = subject.node.pause_state(subject.now);
-  return Json{{"paused", state.paused},
-              {"running", state.running},
-              {"activity", std::to_string(state.activity)}};
 }
 
 AdminAnswer PromoteRegion(const AdminSubject& subject, const Json& /*none*/) {

@@ -54,7 +54,6 @@ AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json&
 // When each partition was last found equal on its replicas; and starts anti-entropy for
 // `partition`, or for all.
 AdminAnswer RepairStatus(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
-AdminAnswer PauseForBackup(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer RepairStart(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
 // `promoted` is false if the node has the vote.

@@ -110,7 +110,7 @@ AdminAnswer SaveForBackup(const ProcessSubject& process, const Json& arguments) 
   const std::string id = BackupIdIn(arguments);
   if (id.empty()) return Fail(Code::kInvalidArgument, "id must be given, as for backup.begin");
   if (process.undo == nullptr) {
-    return Fail(Code::kUnsupported, "this node has no undo log: use backup.pause");
+    return Fail(Code::kUnsupported, "this node has no undo log");
   }
   process.undo->Advance(process.now.wall);
   const Status begun = process.undo->BeginBackup(id, process.now.monotonic);

@@ -33,7 +33,6 @@
 #include "server/insight/verdict/safety.h"
 #include "server/version.h"
 #include "wire/codec.h"
-#include "wire/releases.h"
 
 namespace eddy::server {
 
@@ -44,27 +43,8 @@ using std::chrono::milliseconds;
 
 Error UnreadableAnswer() { return {Code::kCorruption, "this node cannot read its reply"}; }
 
-// Of a member whose version answers no other node, what is seen from here.
-Result<wire::NodeStatus> StatusOfOlder(const ClusterSubject& subject,
-                                       const wire::MemberStatus& member) {
-  if (!member.reachable) {
-    return Fail(Code::kUnavailable, fmt::format("{} does not reach it", subject.status.name));
-  }
-  wire::NodeStatus status;
-  status.node = member.id;
-  status.name = member.name;
-  status.software = "an older version";
-  status.ready = true;
-  status.layout_version = subject.status.layout_version;
-  status.layout_newest = subject.status.layout_newest;
-  return status;
-}
-
-Result<wire::NodeStatus> StatusOf(const ClusterSubject& subject, const MemberAnswers& member) {
+Result<wire::NodeStatus> StatusOf(const MemberAnswers& member) {
   const auto& said = member.said.front();
-  if (!said && said.error().code == Code::kUnsupported) {
-    return StatusOfOlder(subject, member.member);
-  }
   if (!said) return std::unexpected(said.error());
   const auto frame = wire::ParseFrame(said->data, wire::kPayloadBytesMax);
   if (!frame || !*frame) return std::unexpected(UnreadableAnswer());
@@ -109,7 +89,7 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
       .first = subject.status, .layout = subject.layout, .members = {}, .hints = {}};
   std::vector<std::optional<Json>> processes;
   for (const MemberAnswers& member : answers) {
-    view.members.push_back({member.member, StatusOf(subject, member)});
+    view.members.push_back({member.member, StatusOf(member)});
     processes.push_back(KnownJson(member, 1));
     if (processes.back()) {
       view.hints.push_back(insight::ReadHints(member.member.name, *processes.back()));
@@ -169,17 +149,11 @@ AdminAnswer RecoveryIn(const ClusterSubject& subject, const Json& arguments,
 
 // ---- cluster.doctor
 
-Questions DoctorQuestions(const ClusterSubject& subject, const Json& arguments) {
+Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
   auto questions = WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show",
                                      "undo.show", "cluster.history"});
   if (arguments.value("hot_keys", Json()) == false) return questions;
-  // A member of version 0.5 would refuse the argument, and show no keys at all.
-  const auto is_finished = [](const wire::Counter& counter) {
-    return counter.name == "now_common_format" && counter.value > wire::kPreviousRelease.format;
-  };
-  const bool asks_for_cause = std::ranges::any_of(subject.status.counters, is_finished);
-  questions.push_back(
-      {.call = "keys.top", .arguments = asks_for_cause ? R"({"crowded":true})" : ""});
+  questions.push_back({.call = "keys.top", .arguments = R"({"crowded":true})"});
   return questions;
 }
 
@@ -187,7 +161,7 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json& arguments,
                           const std::vector<MemberAnswers>& answers) {
   std::vector<insight::NodeFacts> nodes;
   for (const MemberAnswers& member : answers) {
-    insight::NodeFacts node{.view = {member.member, StatusOf(subject, member)},
+    insight::NodeFacts node{.view = {member.member, StatusOf(member)},
                             .process = {},
                             .config = KnownJson(member, 2),
                             .cluster = KnownJson(member, 3),

@@ -449,8 +449,6 @@ void Listeners::Follow(const cluster::Settings& settings) {
 
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
-  resp_clients_.common_format = view.common_format;
-  resp_clients_.batch_limits.may_reserve = view.common_format >= storage::kFormatOfReservations;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
 }
 

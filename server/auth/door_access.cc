@@ -198,6 +198,8 @@ bool IsCommandName(std::string_view name) {
   if (dynamodb::IsCommandName(name)) return true;
   if (!name.starts_with(kAdminPrefix)) return IsRespCommandName(name);
   const std::string_view call = name.substr(name.find('|') + 1);
+  // The call is gone, but users that are stored or restored may have a rule for it.
+  if (call == "backup.pause") return true;
   return std::ranges::any_of(AdminTable(),
                              [&](const AdminCall& each) { return each.name == call; });
 }

@@ -197,7 +197,6 @@ PeerTransport::PeerTransport(uv_loop_t* loop, PeerOptions options, PeerHandler* 
           [handler] { return handler->clock(); }),
       relay_(options_.faults) {
   options_.hello.payload_bytes_max = wire::kPeerPayloadBytesMax;
-  options_.hello.answers_nodes = true;
   for (const Seed& seed : options_.seeds) {
     seeds_.push_back(Target{.name = seed.name,
                             .host = seed.host,
@@ -432,10 +431,6 @@ Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
     return Fail(Code::kUnavailable,
                 fmt::format("{} has no connection with it", options_.hello.node_name));
   }
-  if (!link->answers_nodes) {
-    return Fail(Code::kUnsupported,
-                "it runs an older version, which does not answer admin calls from other nodes");
-  }
   TellTick(link);
   QueueCall(*link, request);
   return {};
@@ -443,7 +438,6 @@ Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
 
 void PeerTransport::QueueTick(Link* link) {
   link->told_tick = history_->tick();
-  if (!link->answers_nodes) return;
   wire::AdminReply frame;
   frame.id = {.client = kTickClient, .sequence = link->told_tick};
   encoder_.AppendAdminReply(frame, link->connection->out());
@@ -629,7 +623,6 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
   link.announced = theirs.announced;
   link.gossip_key = connection->sealed() ? theirs.gossip_key : "";
   link.format = wire::FormatReadBy(theirs.software);
-  link.answers_nodes = theirs.answers_nodes;
   link.payload_bytes_max = std::clamp<size_t>(theirs.payload_bytes_max, wire::kPayloadBytesMax,
                                               wire::kPeerPayloadBytesMax);
   ++counters_.connections_made;

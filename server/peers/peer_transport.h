@@ -240,7 +240,6 @@ class PeerTransport final : private TunnelHost {
     std::string gossip_key;
     size_t payload_bytes_max = 0;  // of the largest message that it takes
     uint32_t format = 0;           // the newest that it reads
-    bool answers_nodes = false;    // takes admin calls of nodes
     // This node has dialled a tunnel that the peer may adopt, even if the dial fails at this end.
     bool offered_tunnel = false;
     RoutePolicy* policy = nullptr;  // the router's

@@ -57,7 +57,7 @@ bool PeerTransport::ForbidsTunnelTo(NodeId peer) const {
 
 void PeerTransport::Tell(NodeId peer, const TunnelNotice& notice) {
   const Link& link = links_.at(peer);
-  if (link.connection == nullptr || !link.answers_nodes || IsCut(link)) return;
+  if (link.connection == nullptr || IsCut(link)) return;
   // A notice may join a full queue: without its pings, a busy link would seem broken.
   QueueCall(link, EncodeTunnelNotice(notice));
 }

@@ -139,11 +139,8 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
   if (!supersede.is_boolean()) {
     return Fail(Code::kInvalidArgument, "supersede must be true or false");
   }
-  const auto format = NumberWithin(call.arguments, "format", storage::kFormatOfMask, UINT32_MAX);
+  const auto format = NumberWithin(call.arguments, "format", 1, UINT32_MAX);
   if (!format) return std::unexpected(format.error());
-  // The eddyctl of version 0.4 names no format, and that of 0.3 no tick either.
-  const uint32_t implied =
-      call.arguments.contains("tick") ? storage::kFormatOfTableStreams : storage::kFormatOfMask;
   if (call.arguments.value("existing", Json(false)) == Json(true)) {
     if (Status held = Ask(call.arguments, call.now); !held) return std::unexpected(held.error());
   }
@@ -166,7 +163,7 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
       return Fail(Code::kIo, fmt::format("cannot make {}: {}", directory_, error.message()));
     }
     Held held{.id = *id, .made_at = call.now, .asked_at = call.now, .files = {}};
-    Status made = make_(DirectoryOf(*id), static_cast<uint32_t>(format->value_or(implied)));
+    Status made = make_(DirectoryOf(*id), static_cast<uint32_t>(format->value_or(UINT32_MAX)));
     if (made) made = ListFiles(&held);
     if (!made) {
       (void)Remove();

@@ -3,8 +3,8 @@
 //
 //   backup.begin    id, supersede (false if it is missing): makes the checkpoint, and gives its
 //                   files (name, bytes); again with the same id: gives them again. With `existing`,
-//                   it makes none. `format` is the newest that the caller reads; for older ones,
-//                   see storage/rocks/rocks_old_checkpoint.h
+//                   it makes none. `format` is the newest that the caller reads, and the call
+//                   is refused if the data has a newer one
 //   backup.digest   id, file: the XXH3-128 of the file
 //   backup.read     id, file, offset: the bytes from there on as the reply's data, as many as it
 //                   holds; fewer at the file's end

@@ -8,19 +8,15 @@
 
 #include <fmt/core.h>
 
-#include "base/database_properties.h"
 #include "node/cluster/settings_book.h"
 #include "ring/layout_history.h"
-#include "ring/token.h"
 #include "server/store/cache_limits.h"
 #include "server/store/locked_engine.h"
-#include "storage/features/log/log_row.h"
 #include "storage/memory_engine.h"
-#include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/rocks/rocks_old_checkpoint.h"
 #include "storage/trees/kept_trees.h"
+#include "wire/releases.h"
 
 namespace eddy::server {
 
@@ -46,15 +42,6 @@ std::string TakeExpiries(storage::Engine* engine) {
   return removed && storage::UnsealRow(kExpiriesRow, &row) ? row : std::string();
 }
 
-std::vector<std::string> KeysOfAllLogRows() {
-  std::vector<std::string> keys;
-  for (const std::string& database : ColocatedDatabases()) {
-    const auto [bucket, name] = storage::NameOfLog(database);
-    keys.push_back(storage::EncodeKey({ring::TokenOf(bucket, name).value, bucket, name}));
-  }
-  return keys;
-}
-
 }  // namespace
 
 Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Random* random) {
@@ -75,9 +62,16 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   if (!(*engine)->news().empty()) {
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
   }
-  checkpoint_ = [rocks = engine->get()](const std::string& directory, uint32_t tool_format) {
-    if (tool_format >= storage::kFormatVersion) return rocks->Checkpoint(directory);
-    return storage::CheckpointForOldTool(rocks, directory, KeysOfAllLogRows(), tool_format);
+  checkpoint_ = [rocks = engine->get()](const std::string& directory,
+                                        uint32_t tool_format) -> Status {
+    // The tool opens each checkpoint to verify it, and would fail only after the whole copy.
+    const Result<uint32_t> format = storage::FormatOf(rocks);
+    if (!format) return std::unexpected(format.error());
+    if (*format <= tool_format) return rocks->Checkpoint(directory);
+    return Fail(Code::kInvalidArgument,
+                fmt::format("the data has format {}, and this eddyctl reads up to {}: install the "
+                            "eddyctl of the cluster's version",
+                            *format, tool_format));
   };
   compactor_ = (*engine)->compactor();
   shrink_cache_ = std::bind_front(&storage::RocksEngine::ShrinkCache, &*(*engine));
@@ -95,6 +89,13 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   auto identity =
       storage::OpenIdentity(engine(), {.cluster = config.cluster, .name = config.name}, random);
   if (!identity) return fail(identity.error());
+  if (before && before->format < storage::kCommonFormatMin && !before->layouts.empty()) {
+    context_.log.Log(
+        LogLevel::kWarning,
+        fmt::format("the data directory had format {}, and now has {}: no version "
+                    "before {} can open it any more, even if an upgrade was held",
+                    before->format, storage::kCommonFormatMin, wire::kPreviousRelease.version));
+  }
   auto undo = storage::ReadUndoState(engine());
   if (!undo) return fail(undo.error());
   Claimed claimed{.identity = *std::move(identity),

@@ -58,7 +58,6 @@ class StoreRunner {
   void RefuseForRoom(std::optional<Error> error, bool spares_caches) {
     turns_.RefuseForRoom(std::move(error), spares_caches);
   }
-  void UseFormat(uint32_t common_format) { turns_.UseFormat(common_format); }
   void FollowBuckets(storage::TreeKeeper::Naming former) {
     turns_.FollowBuckets(std::move(former));
   }

@@ -5,7 +5,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "model/types/chunks/chunk_summary.h"
-#include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -61,42 +60,16 @@ ScannedRow ReadSummaryRow(std::string_view key, std::string_view stored) {
   return row;
 }
 
-Result<bool> ChunkSummaries::Begin(uint32_t format) {
-  writes_ = true;
-  finishes_with_first_ = format < kFormatOfChunks;
-  if (finishes_with_first_) return false;
-  const Result<bool> has_all = HasAllSummaries(engine_);
-  return has_all.has_value() ? !*has_all : has_all;
-}
-
-Write ChunkSummaries::Finish() {
+Write AllSummariesRow() {
   std::string value;
   SealRow(kSummariesRow, &value);
   return {Space::kMeta, std::string(kSummariesRow), std::move(value)};
 }
 
-std::optional<Write> ChunkSummaries::NoteFormat(uint32_t format) {
-  if (format < kFormatOfSummaries || !std::exchange(finishes_with_first_, false))
-    return std::nullopt;
-  return Finish();
-}
-
-bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
-                            std::optional<Digest> known_digest) {
-  if (write.space != Space::kData || ChunkIn(write.key).empty()) return false;
-  if (!writes_.has_value()) {
-    const Result<uint32_t> format = FormatOfRows(engine_);
-    if (!format.has_value()) {
-      // Safe in any format: the summaries that may exist are not used until they are built again.
-      rows->push_back({Space::kMeta, std::string(kSummariesRow), std::nullopt});
-      return false;
-    }
-    writes_ = *format >= kFormatOfSummaries;
-  }
-  if (!*writes_) return false;
-  if (std::exchange(finishes_with_first_, false)) rows->push_back(Finish());
+void AppendSummary(const Write& write, WriteBatch* rows, std::optional<Digest> known_digest) {
+  if (write.space != Space::kData || ChunkIn(write.key).empty()) return;
   Write& row = rows->emplace_back(Write{Space::kData, KeyOfSummary(write.key), std::nullopt});
-  if (!write.value.has_value()) return true;
+  if (!write.value.has_value()) return;
   const Digest digest = known_digest ? *known_digest : RecordDigest(*write.value);
   const std::string summary = Summarize(*write.value);
   std::string& value = row.value.emplace();
@@ -105,7 +78,6 @@ bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
   AppendU64(&value, digest.low);
   value += summary;
   SealRow(row.key, &value);
-  return true;
 }
 
 }  // namespace eddy::storage

@@ -34,29 +34,10 @@ std::string KeyOfSummarized(std::string_view key);
 // A stored summary as a scan shows it: with the key and the digest of its chunk.
 ScannedRow ReadSummaryRow(std::string_view key, std::string_view stored);
 
-class ChunkSummaries {
- public:
-  // Does not own `engine`.
-  explicit ChunkSummaries(Engine* engine) : engine_(engine) {}
-
-  // From now on summaries are written, which version 0.1 would not keep up to date. Returns whether
-  // chunks without one may exist. `format`: the directory's, with what is staged.
-  [[nodiscard]] Result<bool> Begin(uint32_t format);
-  // Every chunk that existed at Begin has been written again since. Returns the meta row.
-  static Write Finish();
-  // The rows need this format from now on. Returns the meta row if there are no chunks yet and the
-  // format no longer shows that. Without it, the next start would read all data to look for them.
-  std::optional<Write> NoteFormat(uint32_t format);
-
-  // Appends the rows that go with this write of a record, which is not sealed yet. Returns whether
-  // they need kFormatOfSummaries.
-  bool Derive(const Write& write, WriteBatch* rows, std::optional<Digest> known_digest = {});
-
- private:
-  Engine* const engine_;
-  std::optional<bool> writes_;  // nullopt: not known yet
-  // There were no chunks at Begin. The directory keeps its format until it gets one.
-  bool finishes_with_first_ = false;
-};
+// The meta row, which says that every chunk has its summary.
+Write AllSummariesRow();
+// If this write of a record, which is not sealed yet, is that of a chunk, appends that of its
+// summary.
+void AppendSummary(const Write& write, WriteBatch* rows, std::optional<Digest> known_digest = {});
 
 }  // namespace eddy::storage

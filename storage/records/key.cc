@@ -103,13 +103,6 @@ std::string_view BucketIn(std::string_view encoded) {
   return reader.Raw(reader.U8());
 }
 
-bool IsKeyEmpty(std::string_view encoded) {
-  ByteReader reader(encoded);
-  reader.BigEndian64();
-  reader.Raw(reader.U8());
-  return reader.BigEndian32() == 0 && reader.ok();
-}
-
 uint64_t TokenOfKey(std::string_view encoded) {
   CHECK(encoded.size() >= sizeof(uint64_t));
   return ByteReader(encoded).BigEndian64();

@@ -56,9 +56,6 @@ std::string_view ChunkIn(std::string_view encoded);
 // The bucket of an encoded key. Of other bytes, anything.
 std::string_view BucketIn(std::string_view encoded);
 
-// Whether it encodes the empty key, or one of its chunks. Of other bytes, anything.
-bool IsKeyEmpty(std::string_view encoded);
-
 // The first 8 bytes, which every encoded key has.
 uint64_t TokenOfKey(std::string_view encoded);
 

@@ -174,20 +174,6 @@ bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until) {
   return false;
 }
 
-bool HasBlindAdditions(std::string_view encoded) {
-  if (!HasFields(encoded) || IsVoted(encoded)) return false;
-  ByteReader reader(encoded.substr(1));
-  SkipContext(&reader);
-  uint64_t siblings = reader.Varint();
-  for (std::string_view rest = reader.rest(); siblings > 0; --siblings) {
-    const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, true);
-    if (parsed.bytes == 0) break;
-    if (types::IsBlindField(parsed.view.field)) return true;
-    rest.remove_prefix(parsed.bytes);
-  }
-  return false;
-}
-
 namespace {
 
 // Whether `matches` holds for a sibling. It stops at a collection, which is not worth reading.

@@ -31,10 +31,8 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);
 // Whether a value or field of a plain record expires after `from`, and by `until`.
 bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until);
 
-// Whether it is a string with notes (model/types/string_notes.h), which needs kFormatOfNotes.
+// Whether it is a string with notes (model/types/string_notes.h).
 bool HasNotes(std::string_view encoded);
-// Whether it has a blind addition, which needs kFormatOfBlindAdditions. Reads all siblings.
-bool HasBlindAdditions(std::string_view encoded);
 // Whether a value in it has metadata (model/record/metadata.h).
 bool HasMetadata(std::string_view encoded);
 

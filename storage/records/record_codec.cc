@@ -140,20 +140,6 @@ bool HasChunks(std::string_view encoded) {
   return !encoded.empty() && static_cast<uint8_t>(encoded.front()) == kChunksFormat;
 }
 
-uint32_t FormatNeeded(std::string_view encoded) {
-  if (IsVoted(encoded)) {
-    const auto row = DecodeVoted(encoded);
-    if (row && Outcomes::NamesArchive(row->outcomes)) return 17;
-    if (row && Outcomes::HasReceipts(row->outcomes)) return 16;
-    if (row && (HasVotedChunks(row->record) || HasVotedChunks(row->held))) return 10;
-    const auto format = static_cast<uint8_t>(encoded.front());
-    if (format == kOutcomesFormat) return row && Outcomes::HasCommands(row->outcomes) ? 10 : 7;
-    return format == kHeldFormat ? 6 : 4;
-  }
-  if (HasChunks(encoded)) return 5;
-  return HasFields(encoded) ? 3 : 1;
-}
-
 namespace {
 
 // What precedes the siblings.

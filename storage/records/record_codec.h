@@ -81,8 +81,6 @@ std::optional<std::string_view> OnlyValueIn(std::string_view encoded);
 
 // Whether it has fields, numbers or metadata.
 bool HasFields(std::string_view encoded);
-// The format that a directory has in which it lies (docs/reference/disk-formats.md).
-uint32_t FormatNeeded(std::string_view encoded);
 // Of a record that is sound.
 size_t SiblingsIn(std::string_view encoded);
 // Whether the key has, or has had, records beside this one (model/types/chunks/chunks.h).
@@ -106,7 +104,7 @@ inline constexpr size_t kRecordSealBytes = 2 * sizeof(uint64_t);
 std::string CopyForStore(std::string_view encoded);
 
 // Makes an encoded record a stored one; and the reverse, which returns `remembered_since`.
-// A tombstone may have a time of death, which needs kFormatOfDeathTimes.
+// A tombstone may have a time of death.
 void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded,
                 std::optional<WallTime> died_at = {});
 [[nodiscard]] Result<uint64_t> UnsealRecord(std::string_view key, std::string* stored,

@@ -264,13 +264,7 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   data_keys_.clear();
   for (const storage::Write& write : batch) {
     if (write.space == Space::kData) data_keys_.push_back(ToSlice(write.key));
-    if (write.space == Space::kUndo) {
-      if (Status allowed = families_->AllowUndo(); !allowed) return allowed;
-    }
     rocksdb::ColumnFamilyHandle* space = HandleOf(write.space);
-    if (write.is_patch) {
-      if (Status allowed = families_->AllowPatches(); !allowed) return allowed;
-    }
     const rocksdb::Slice key = ToSlice(write.key);
     const rocksdb::Status added = !write.value     ? batch_.Delete(space, key)
                                   : write.is_patch ? batch_.Merge(space, key, ToSlice(*write.value))

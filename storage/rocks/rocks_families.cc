@@ -15,7 +15,8 @@ namespace eddy::storage {
 
 namespace {
 
-// Older versions print the name.
+// An empty family, because of which versions 0.1 and 0.2 refuse the directory at once, and print
+// the name. They would cut off the log at its first patch before they read the format.
 constexpr std::string_view kPatchesFamily = "needs Eddy 0.3 or later";
 
 // Those that there are, RocksDB's own excepted; none where there is no database.
@@ -73,7 +74,8 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
                                                  const RocksOptions& options, Access access) {
   Result<std::vector<std::string>> names = ListFamilies(path, options.database);
   if (!names.has_value()) return std::unexpected(names.error());
-  const bool allows_patches = std::erase(*names, kPatchesFamily) > 0;
+  const bool has_patches_family =
+      std::erase(*names, kPatchesFamily) > 0 || access == Access::kWrite;
   rocksdb::DBOptions database = options.database;
   if (access == Access::kWrite) {
     database.info_log = std::make_shared<RocksWarningLog>(path);
@@ -86,7 +88,7 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
     for (const std::string_view name : kSpaceNames) {
       const bool exists = std::ranges::any_of(
           *names, [&](const std::string& known) { return SpaceOf(known) == SpaceOf(name); });
-      if (!exists && SpaceOf(name) != Space::kUndo) names->emplace_back(name);
+      if (!exists) names->emplace_back(name);
     }
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
@@ -94,7 +96,7 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
     families.emplace_back(name, options.spaces[static_cast<size_t>(*SpaceOf(name))]);
   }
   families.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions());
-  if (allows_patches) {
+  if (has_patches_family) {
     families.emplace_back(std::string(kPatchesFamily), rocksdb::ColumnFamilyOptions());
   }
 
@@ -106,8 +108,6 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
           : rocksdb::DB::OpenForReadOnly(database, path, families, &handles, &db);
   if (!status.ok()) return std::unexpected(ToError(status));
   std::unique_ptr<Families> opened(new Families(std::unique_ptr<rocksdb::DB>(db)));
-  opened->undo_options_ = options.spaces[static_cast<size_t>(Space::kUndo)];
-  opened->allows_patches_ = allows_patches;
   for (; handles.size() > names->size(); handles.pop_back()) {
     CHECK(db->DestroyColumnFamilyHandle(handles.back()).ok());
   }
@@ -142,28 +142,6 @@ std::vector<rocksdb::ColumnFamilyHandle*> Families::all() const {
     if (family != nullptr) existing.push_back(family);
   }
   return existing;
-}
-
-Status Families::AllowUndo() {
-  if (Of(Space::kUndo) != nullptr) return {};
-  constexpr auto kIndex = static_cast<size_t>(Space::kUndo);
-  rocksdb::ColumnFamilyHandle* made = nullptr;
-  const rocksdb::Status status =
-      db_->CreateColumnFamily(undo_options_, std::string(kSpaceNames[kIndex]), &made);
-  spaces_[kIndex] = made;
-  // The family exists even if RocksDB could not write its OPTIONS file.
-  return made != nullptr ? Status() : ToStatus(status);
-}
-
-Status Families::AllowPatches() {
-  if (allows_patches_) return {};
-  rocksdb::ColumnFamilyHandle* made = nullptr;
-  const rocksdb::Status status =
-      db_->CreateColumnFamily(rocksdb::ColumnFamilyOptions(), std::string(kPatchesFamily), &made);
-  if (made != nullptr) CHECK(db_->DestroyColumnFamilyHandle(made).ok());
-  // A call that has failed may have made it all the same.
-  allows_patches_ = status.ok() || status.IsInvalidArgument();
-  return allows_patches_ ? Status() : ToStatus(status);
 }
 
 Status Families::Drop(rocksdb::ColumnFamilyHandle* family) {

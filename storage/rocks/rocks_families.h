@@ -50,14 +50,9 @@ class Families {
   Families& operator=(const Families&) = delete;
 
   rocksdb::DB* db() const { return db_.get(); }
-  // Null for Space::kUndo until AllowUndo, because older versions refuse a directory that has it.
+  // Null for Space::kUndo in a directory of an earlier release that is only read.
   rocksdb::ColumnFamilyHandle* Of(Space space) const { return spaces_[static_cast<size_t>(space)]; }
   std::vector<rocksdb::ColumnFamilyHandle*> all() const;
-  [[nodiscard]] Status AllowUndo();
-  // Call it before a patch is written. It adds an empty family, because of which older versions
-  // refuse the directory at once. Otherwise they would cut off the log at its first patch before
-  // they read the format.
-  [[nodiscard]] Status AllowPatches();
   // Those that a salvage was making when it was interrupted.
   [[nodiscard]] Status DropLeftovers();
   // Puts `fresh` in the place of the space's family, which is dropped.
@@ -70,8 +65,6 @@ class Families {
   const std::unique_ptr<rocksdb::DB> db_;
   SpaceHandles spaces_{};
   std::vector<rocksdb::ColumnFamilyHandle*> leftovers_;
-  rocksdb::ColumnFamilyOptions undo_options_;
-  bool allows_patches_ = false;
 };
 
 }  // namespace eddy::storage

@@ -164,12 +164,11 @@ TreeKeeper::Subtrees ReadSubtrees(Engine* engine, uint32_t partition, unsigned p
 
 }  // namespace
 
-size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, bool with_subtrees,
-                      WriteBatch* batch) {
+size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, WriteBatch* batch) {
   Write write{Space::kMeta, RowKey(partition), Encode(*trees.Whole(partition))};
   SealRow(write.key, &*write.value);
   size_t bytes = batch->emplace_back(std::move(write)).value->size();
-  if (with_subtrees && !trees.subtrees(partition).empty()) {
+  if (!trees.subtrees(partition).empty()) {
     bytes += batch->emplace_back(SubtreesRow(trees, partition)).value->size();
   }
   return bytes + trees.filters().AppendRow(partition, batch);
@@ -194,12 +193,11 @@ bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, T
 }
 
 Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
-  const bool keeps_subtrees = FormatOf(engine).value_or(0) >= kFormatOfSubtrees;
   WriteBatch batch;
   size_t bytes = 0;
   for (uint32_t partition = 0; partition < trees.size(); ++partition) {
     if (trees.Whole(partition) != nullptr) {
-      bytes += AppendTreeRows(trees, partition, keeps_subtrees, &batch);
+      bytes += AppendTreeRows(trees, partition, &batch);
     } else {
       // Where nothing is known now, there must be no older row either.
       batch.push_back({Space::kMeta, RowKey(partition), std::nullopt});

@@ -7,7 +7,7 @@
 //
 //   trees               revision(u64) partition-bits(u8) replicas(digest: of the buckets' numbers)
 //   trees/<partition>   tree*, of those that have a record; <partition> in four hexadecimal digits
-//   subtrees/<partition>   (n(varint) leaf(varint) leaves)*; from kFormatOfSubtrees on
+//   subtrees/<partition>   (n(varint) leaf(varint) leaves)*
 //   tree = n(u8) leaves
 //   leaves = leaf-count(varint) (gap(varint: empty leaves before it) digest)*
 //   digest = u64 high, u64 low
@@ -39,8 +39,7 @@ bool TreesAreKept(Engine* engine);
 std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees);
 
 // Adds the rows of one partition, which must be TreeKeeper::Whole. Returns their bytes.
-size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, bool with_subtrees,
-                      WriteBatch* batch);
+size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, WriteBatch* batch);
 Digest XorOfRoots(const TreeKeeper::Trees& trees);
 // As RestoreTrees for one partition, if its saved trees have this XorOfRoots.
 bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, TreeKeeper* trees);

@@ -240,7 +240,7 @@ size_t TreeJournal::AppendSaved(uint32_t partition, WriteBatch* batch) {
   AppendU64(&entries_, roots.low);
   const bool has_changed = partitions_[partition].has_changed;
   partitions_[partition] = {.may_be_saved = true, .has_changed = false};
-  return has_changed ? AppendTreeRows(*trees_, partition, /*with_subtrees=*/true, batch) : 0;
+  return has_changed ? AppendTreeRows(*trees_, partition, batch) : 0;
 }
 
 void TreeJournal::MakeAllDue() {

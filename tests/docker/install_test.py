@@ -15,7 +15,7 @@ import harness  # noqa: E402
 from commands import Commands  # noqa: E402
 
 CONFIG = "/etc/eddy/eddy.toml"
-RELEASED = "8c54374"  # 0.1.0, whose programs are in EDDY_OLDEST_BIN
+RELEASED = "9238792a"  # 0.6.0, whose programs are in EDDY_OLD_BIN
 COMMANDS = Commands(harness.daemon_environment())
 run, must = COMMANDS.run, COMMANDS.must
 
@@ -71,7 +71,7 @@ class InstallTest(unittest.TestCase):
         return package
 
     def released_package(self):
-        """The package of 0.1.0 without its documentation, of that release's programs, configuration and scripts."""
+        """The package of 0.6.0 without its documentation, of that release's programs, configuration and scripts."""
         tree = self.enterContext(tempfile.TemporaryDirectory())
         os.chmod(tree, 0o755)
         for folder in ("DEBIAN", "etc/eddy", "usr/bin", "usr/lib/systemd/system"):
@@ -79,22 +79,21 @@ class InstallTest(unittest.TestCase):
         places = {"eddy.toml": "etc/eddy", "eddyd.service": "usr/lib/systemd/system"}
         for name in (*places, "conffiles", "preinst", "postinst", "prerm", "postrm"):
             with open(os.path.join(tree, places.get(name, "DEBIAN"), name), "w", encoding="utf-8") as file:
-                file.write(must("git", "show", "%s:packaging/%s" % (RELEASED, name)))
+                file.write(must("git", "show", "%s:tools/packaging/%s" % (RELEASED, name)))
                 os.fchmod(file.fileno(), 0o755 if name.startswith("p") else 0o644)
         for program in ("eddyd", "eddyctl"):
-            shutil.copy(os.path.join(os.environ["EDDY_OLDEST_BIN"], program), os.path.join(tree, "usr/bin"))
+            shutil.copy(os.path.join(os.environ["EDDY_OLD_BIN"], program), os.path.join(tree, "usr/bin"))
         with open(os.path.join(tree, "DEBIAN", "control"), "w", encoding="utf-8") as file:
-            file.write("Version: 0.1.0\n" + must("dpkg-deb", "-f", self.package, "Package", "Architecture", "Maintainer", "Description"))
+            file.write("Version: 0.6.0\n" + must("dpkg-deb", "-f", self.package, "Package", "Architecture", "Maintainer", "Description"))
         package = os.path.join(self.folder, "released.deb")
         must("dpkg-deb", "--root-owner-group", "-Znone", "-b", tree, package)
         return package
 
     def start_node(self):
-        """As the service does, and so without the image's variable, which 0.1 would refuse."""
+        """As the service does."""
         self.inside("touch /etc/default/eddyd")
-        must("docker", "exec", "-d", "--user", "eddy", "-e", "EDDY_NODE_DATA_DIR=/var/lib/eddy", "-e", "EDDY_DOORS_LISTEN=127.0.0.1",
-             self.container, "env", "-u", "EDDY_LISTENERS_LISTEN",
-             "sh", "-c", "set -a; . /etc/default/eddyd; exec eddyd --config %s --pid-file /tmp/pid" % CONFIG)
+        must("docker", "exec", "-d", "--user", "eddy", "-e", "EDDY_NODE_DATA_DIR=/var/lib/eddy", "-e", "EDDY_LISTENERS_LISTEN=127.0.0.1",
+             self.container, "sh", "-c", "set -a; . /etc/default/eddyd; exec eddyd --config %s --pid-file /tmp/pid" % CONFIG)
         harness.wait_until(lambda: run("docker", "exec", self.container, "eddyctl", "health").returncode == harness.OK,
                            "the node to be ready", 60)
 
@@ -109,15 +108,14 @@ class InstallTest(unittest.TestCase):
         self.start_node()
         self.assertIn("eddyd " + self.version, self.inside("eddyctl status || true"))
         self.assertEqual(self.inside("eddyctl get greeting"), "hello")
-        self.assertNotIn(":%04X " % 6379, self.inside("cat /proc/net/tcp"), "the standalone port stays closed")
 
-    @unittest.skipUnless(os.environ.get("EDDY_OLDEST_BIN"), "needs the programs of 0.1.0 in EDDY_OLDEST_BIN")
+    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.6.0 in EDDY_OLD_BIN")
     def test_an_upgrade_from_the_release_keeps_data_and_an_edited_configuration(self):
         self.upgrade_running_release("sed -i 's/^cluster = .*/cluster = \"shop\"/' " + CONFIG)
         self.assertIn("cluster shop", self.inside("eddyctl status || true"))
 
-    @unittest.skipUnless(os.environ.get("EDDY_OLDEST_BIN"), "needs the programs of 0.1.0 in EDDY_OLDEST_BIN")
-    def test_an_upgrade_from_the_release_opens_no_port_where_the_configuration_is_as_packaged(self):
+    @unittest.skipUnless(os.environ.get("EDDY_OLD_BIN"), "needs the programs of 0.6.0 in EDDY_OLD_BIN")
+    def test_an_upgrade_from_the_release_keeps_data_where_the_configuration_is_as_packaged(self):
         self.upgrade_running_release("true")
 
     def test_a_machine_gets_a_node_and_its_user(self):

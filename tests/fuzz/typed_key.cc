@@ -20,7 +20,7 @@ namespace {
 
 // In the order of types::Type. Only the commands of streams name their key.
 constexpr std::array<std::string_view, types::kTypes> kSampleScripts = {
-    "TYPE\nEXISTS\nTTL\nEDDY.EXPIRED\nEDDY.STATE\nEDDY.DUMP\nDEL",
+    "TYPE\nEXISTS\nTTL\nEDDY.EXPIRED\nEDDY.REVISION\nEDDY.DUMP\nDEL",
 
     "GET\nINCRBY 5\nDECRBY 2\nINCRBYFLOAT 0.5\nPEXPIRE 9000 NX\nPTTL\nEXPIRETIME\nAPPEND x\n"
     "GETRANGE 0 -2\nSETRANGE 2 ab\nSETBIT 9 1\nBITCOUNT 0 -1 BIT\nBITPOS 1 0 -1\n"

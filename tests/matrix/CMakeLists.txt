@@ -9,5 +9,3 @@ eddy_python_test(matrix_very_large_test SCRIPT long_test.py ARGS VeryLargeCollec
 eddy_python_test(matrix_upgrade_test SCRIPT long_test.py ARGS UpgradeTest TIMEOUT 1800 COST 60 LONG)
 eddy_python_test(matrix_rollback_test SCRIPT long_test.py ARGS RollbackTest TIMEOUT 1800 COST 100 LONG)
 eddy_python_test(matrix_previous_release_test SCRIPT previous_release_test.py TIMEOUT 600 COST 120 LONG)
-eddy_python_test(matrix_older_releases_test SCRIPT long_test.py ARGS Release04Test Release03Test OlderReleaseTest OldestReleaseTest
-                 TIMEOUT 1800 COST 240 LONG)

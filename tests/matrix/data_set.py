@@ -128,19 +128,11 @@ def creation_steps(value):
 class DataSet:
     """write() stores it in an empty cluster. Whoever changes the cluster afterwards changes this object too."""
 
-    def __init__(self, standalone=True, point_in_time=True):
+    def __init__(self):
         self.defaults = dict(BUCKET_DEFAULTS)
         self.buckets = copy.deepcopy(BUCKETS)
-        if not point_in_time:
-            for properties in self.buckets.values():
-                properties.pop("point_in_time", None)
-        if not standalone:
-            # Version 0.1 has none of these.
-            del self.buckets["redis:0"]
-            del self.buckets["sessions"]["bytes_max"]
-            del self.buckets["sessions"]["eviction"]
         self.values = []
-        self.tables = []  # none while a node has a version before 0.3
+        self.tables = []
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0
         self.verifications = 0
@@ -186,15 +178,10 @@ class DataSet:
 
     def write(self, deployment):
         """Everything but unfinished transactions, which the first read would finish: see transactions.interrupt()."""
-        for bucket, is_known in ("redis:4", deployment.has_logs_and_tables()), ("pages", deployment.has_metadata_and_zones()):
-            if not is_known:
-                del self.buckets[bucket]
-                self.values = [value for value in self.values if value.bucket != bucket]
         self.write_settings(deployment)
         values, self.values = self.values, []
         self.add(deployment, values)
-        if deployment.has_logs_and_tables():
-            self.add_tables(deployment)
+        self.add_tables(deployment)
         transactions.finish(deployment, self)
         self.close_buckets(deployment)
 
@@ -212,8 +199,7 @@ class DataSet:
         self.tables = [Table(name, parent) for name, parent in TABLES.items()]
         for table in self.tables:
             table.create(deployment)
-        if deployment.has_history_and_streams():
-            self.enable_streams(deployment)
+        self.enable_streams(deployment)
         with deployment.http() as client:
             for table in self.tables:
                 table.add(client, TABLE_ITEMS)

@@ -19,8 +19,6 @@ from harness import RespError, wait_until  # noqa: E402
 SECONDS = 120
 CORE_PORT_STEP = 100
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
-PROGRAMS_OF_0_4 = os.environ.get("EDDY_0_4_BIN")
-PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN")
 ONE_REGION = ("",) * 3
 
 
@@ -122,28 +120,11 @@ class Deployment:
 
     def launch(self, node, *flags, settings=None):
         node.environment = {**self.settings, "EDDY_NODE_CORES": str(self.cores), **self.tls_files(node), **(settings or {})}
-        if self.has_standalone_port():
-            node.environment["EDDY_DOORS_STANDALONE"] = str(harness.STANDALONE)
+        node.environment["EDDY_DOORS_STANDALONE"] = str(harness.STANDALONE)
         node.seeds = ",".join(f"{seed.name}@{seed.address}:{harness.PEER}/z{seed.name[1:]}" for seed in self.nodes)
         if node in self.nodes:
             node.flags = ()  # the seeds give its address and zone
         node.start(*flags)
-
-    def has_standalone_port(self):
-        """Version 0.1 has none, and 0.2 is given none either."""
-        return self.has_logs_and_tables()
-
-    def has_logs_and_tables(self):
-        """Whether nodes start with version 0.3 or later."""
-        return self.has_history_and_streams() or self.cluster.eddyd == os.path.join(PROGRAMS_OF_0_3 or harness.BIN, "eddyd")
-
-    def has_history_and_streams(self):
-        """Whether nodes start with version 0.4 or later."""
-        return self.cluster.eddyd in (os.path.join(programs or harness.BIN, "eddyd") for programs in (None, OLD_PROGRAMS, PROGRAMS_OF_0_4))
-
-    def has_metadata_and_zones(self):
-        """Whether nodes start with version 0.6 or later."""
-        return self.cluster.eddyd == os.path.join(harness.BIN, "eddyd")
 
     def restart(self, node):
         """An orderly restart, which applies the current programs and settings."""

@@ -1,25 +1,20 @@
-"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release,
-EDDY_0_4_BIN that of version 0.4, EDDY_0_3_BIN that of 0.3, EDDY_OLDER_BIN that of 0.2, and EDDY_OLDEST_BIN that of 0.1."""
+"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release."""
 
-import os
 import unittest
 
 import operations
 import rollback
 import transactions
 from data_set import DataSet
-from deployment import OLD_PROGRAMS, PROGRAMS_OF_0_3, PROGRAMS_OF_0_4, Deployment, harness
+from deployment import OLD_PROGRAMS, Deployment, harness
 from operations import OPERATIONS
 from values import TWO_CHUNK_LEVELS, Hash, SortedSet
-
-OLDER_PROGRAMS = os.environ.get("EDDY_OLDER_BIN")
-OLDEST_PROGRAMS = os.environ.get("EDDY_OLDEST_BIN")
 
 
 class MatrixCase(unittest.TestCase):
     def deploy(self, programs=harness.BIN):
         deployment = self.enterContext(Deployment(programs))
-        data = DataSet(deployment.has_standalone_port(), point_in_time=deployment.has_history_and_streams())
+        data = DataSet()
         data.write(deployment)
         return deployment, data
 
@@ -68,42 +63,6 @@ class RollbackTest(MatrixCase):
             rollback.hold_and_lose_the_upgraded_node, rollback.upgrade_under_load, rollback.restore_with_the_previous_release,
             transactions.interrupt, rollback.roll_back_under_load, rollback.upgrade_under_load, rollback.finish_under_load,
             rollback.refuse_the_previous_release])
-
-
-@unittest.skipUnless(PROGRAMS_OF_0_4, "EDDY_0_4_BIN does not name the programs of version 0.4")
-class Release04Test(MatrixCase):
-    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
-        operations.run_chain(*self.deploy(PROGRAMS_OF_0_4), [transactions.interrupt, operations.upgrade_together])
-
-    def test_its_backup_restores(self):
-        operations.run_chain(*self.deploy(PROGRAMS_OF_0_4), [transactions.interrupt, operations.backup_and_restore])
-
-
-@unittest.skipUnless(PROGRAMS_OF_0_3, "EDDY_0_3_BIN does not name the programs of version 0.3")
-class Release03Test(MatrixCase):
-    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
-        operations.run_chain(*self.deploy(PROGRAMS_OF_0_3), [transactions.interrupt, operations.upgrade_together])
-
-    def test_its_backup_restores(self):
-        operations.run_chain(*self.deploy(PROGRAMS_OF_0_3), [transactions.interrupt, operations.backup_and_restore])
-
-
-@unittest.skipUnless(OLDER_PROGRAMS, "EDDY_OLDER_BIN does not name the programs of version 0.2")
-class OlderReleaseTest(MatrixCase):
-    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
-        operations.run_chain(*self.deploy(OLDER_PROGRAMS), [transactions.interrupt, operations.upgrade_together])
-
-    def test_its_backup_restores(self):
-        operations.run_chain(*self.deploy(OLDER_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
-
-
-@unittest.skipUnless(OLDEST_PROGRAMS, "EDDY_OLDEST_BIN does not name the programs of version 0.1")
-class OldestReleaseTest(MatrixCase):
-    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
-        operations.run_chain(*self.deploy(OLDEST_PROGRAMS), [transactions.interrupt, operations.upgrade_together])
-
-    def test_its_backup_restores(self):
-        operations.run_chain(*self.deploy(OLDEST_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
 
 
 if __name__ == "__main__":

@@ -271,26 +271,6 @@ def tls(deployment, data):
     verify(deployment, data)
 
 
-def upgrade_together(deployment, data):
-    """For a deployment of version 0.1 to 0.4: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
-    deployment.cluster.eddyd, deployment.eddyctl = harness.EDDYD, harness.EDDYCTL
-    first = deployment.nodes[0]
-    assert first.stop() == harness.STOPPED, first.log()
-    deployment.launch(first)
-    advice = "upgrade every node to 0.5 first, one release at a time, or stop all nodes and upgrade them together"
-    wait_until(lambda: f"which is too old for n1: {advice}" in first.log(), "the refusal")
-    wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.decode().split()), "doctor to give the advice")
-    for node in deployment.nodes:
-        assert node.stop() == harness.STOPPED, node.log()
-    deployment.start(*deployment.nodes)
-    deployment.wait_healthy()
-    if not data.tables:
-        data.add_tables(deployment)
-    elif not data.tables[0].stream:
-        data.enable_streams(deployment)
-    verify(deployment, data)
-
-
 def rolling_upgrade(deployment, data):
     """For a deployment of the previous release, without a hold. eddyctl is upgraded last."""
     deployment.cluster.eddyd = harness.EDDYD

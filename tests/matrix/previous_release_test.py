@@ -74,8 +74,6 @@ class PreviousReleaseTest(unittest.TestCase):
             changes = [change for change in changes if accepts(new, *change)]
         refused = [change for change in changes if not accepts(held, *change)]
         self.assertEqual(refused, [change for change in changes if not accepts(old, *change)])
-        self.assertIn(("user/ann", "on nopass +admin|cluster.trace"), refused)
-        self.assertIn(("bucket/shop", {"metadata": True}), refused)
         self.ctl(held, "upgrade", "finish", "--yes")
         self.assertTrue(all(accepts(held, *change) for change in refused))
 
@@ -91,7 +89,6 @@ class PreviousReleaseTest(unittest.TestCase):
             client.ask("CONFIG", "SET", "notify-keyspace-events", "KEA")
             client.ask("CONFIG", "SET", "lua-time-limit", 9000)
             client.ask("FUNCTION", "LOAD", LIBRARY)
-        self.assertIn(b"upgrade is finished", held.ctl("put", "key", "value", "--content-type", "text/plain").stderr)
         backups = os.path.join(held.cluster.folder, "backups")
         self.ctl(held, "backup", "create", backups)
         [old] = self.start_old().nodes
@@ -133,26 +130,12 @@ class PreviousReleaseTest(unittest.TestCase):
         wait_until(lambda: all(node.counter("now_upgrade_held") for node in cluster.nodes), "the hold")
         self.assertEqual(self.state(upgraded[0]), "held")
 
-    def test_its_eddyctl_backs_up_metadata_but_leaves_the_restore_to_ours(self):
-        [node] = self.enterContext(harness.Cluster(1)).nodes
-        self.ctl(node, "bucket", "create", "pages", "metadata=true")
-        self.ctl(node, "put", "--bucket", "pages", "key", "value", "--meta", "owner=ann")
-        backups = os.path.join(node.cluster.folder, "backups")
-        for verb in ("create", "verify"):
-            self.run_ctl(OLD_EDDYCTL, node, "backup", verb, backups)
-        [old], [new] = self.start_old().nodes, self.enterContext(harness.Cluster(1)).nodes
-        self.run_ctl(OLD_EDDYCTL, old, "backup", "restore", backups, code=harness.REFUSED)
-        self.assertEqual(old.ctl("get", "--bucket", "pages", "key").returncode, harness.NOT_FOUND)
-        self.ctl(new, "backup", "restore", backups)
-        self.assertEqual(json.loads(self.ctl(new, "get", "--bucket", "pages", "key", "--json").stdout)["metadata"], {"owner": "ann"})
-
     def test_its_eddyctl_reads_the_ring_while_only_some_partitions_use_a_new_zone(self):
         cluster = self.enterContext(harness.Cluster(4, start=False))
         cluster.seeds = ",".join(f"{node.name}@{node.address}:{harness.PEER}/{zone}" for node, zone in zip(cluster.nodes, "abab"))
         for node in cluster.nodes:
             node.seeds = cluster.seeds
         cluster.start()
-        cluster.wait_for_format(20)
         n1 = cluster.nodes[0]
         cluster.nodes[3].kill()
         n5 = cluster.add()
@@ -162,20 +145,6 @@ class PreviousReleaseTest(unittest.TestCase):
         self.run_ctl(OLD_EDDYCTL, n1, "ring", "key")
         status = subprocess.run([OLD_EDDYCTL, "status", "--node", n1.address], capture_output=True, timeout=120)
         self.assertIn(b"n5", status.stdout, status)
-
-    def test_a_restore_leaves_out_the_keys_that_it_could_not_read(self):
-        [node] = self.enterContext(harness.Cluster(1)).nodes
-        self.ctl(node, "bucket", "create", "default", "metadata=true")
-        self.ctl(node, "put", "described", "value", "--meta", "owner=ann")
-        self.ctl(node, "put", "plain", "value")
-        self.ctl(node, "bucket", "set", "default", "metadata=")
-        backups = os.path.join(node.cluster.folder, "backups")
-        self.ctl(node, "backup", "create", backups)
-        for target in (self.start_held(), self.start_old().nodes[0]):
-            ended = target.ctl("backup", "restore", backups)
-            self.assertEqual(ended.returncode, harness.PARTIAL, ended)
-            self.assertIn(b"version 0.5 cannot read", b" ".join((ended.stdout + ended.stderr).split()))
-            self.assertEqual((target.get("plain"), target.get("described")), ("value", None))
 
     def test_it_reads_what_a_held_cluster_has_stored_about_a_lost_zone_and_a_backup(self):
         cluster = self.enterContext(harness.Cluster(3, start=False))
@@ -190,7 +159,7 @@ class PreviousReleaseTest(unittest.TestCase):
         survivor.stop()
         config = os.path.join(cluster.folder, "eddy.toml")
         with open(config, "w", encoding="utf-8") as file:
-            file.write("hold_upgrade = true\n[bucket.shop]\nw_zones = 1\nmetadata = true\nsiblings_max = 50\n")
+            file.write("hold_upgrade = true\n[bucket.shop]\nsiblings_max = 50\n")
 
         def upgrade():
             cluster.eddyd = harness.EDDYD
@@ -207,12 +176,8 @@ class PreviousReleaseTest(unittest.TestCase):
 
         upgrade()
         self.ctl(survivor, "cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait")
-        taken = survivor.admin("settings.show")["values"]
-        self.assertIn("lost_buckets", taken, "coordinators of 0.5 wait for no second zone")
-        self.assertEqual(taken["bucket/shop"]["value"], {"siblings_max": 50})
+        self.assertEqual(survivor.admin("settings.show")["values"]["bucket/shop"]["value"], {"siblings_max": 50})
         roll_back()
-        # A backup of marked buckets would not count as the cluster's last one.
-        self.run_ctl(OLD_EDDYCTL, survivor, "cluster", "accept-loss", "--all", "--yes")
 
         survivor.stop()
         upgrade()

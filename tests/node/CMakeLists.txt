@@ -13,7 +13,7 @@ eddy_test(node_test IN node_test
           features/commands/sliced_commands_test.cc
           features/regions/dropped_hints_test.cc features/leaders/receipts_test.cc features/regions/regions_test.cc
           features/log/database_log_test.cc features/commands/transactions/transaction_group_test.cc
-          features/commands/transactions/transaction_op_test.cc features/commands/transactions/transaction_pause_test.cc
+          features/commands/transactions/transaction_op_test.cc
           features/commands/blocking/waiting_room_test.cc
           features/leaders/leader_choice_test.cc health/link_monitor_test.cc health/node_health_test.cc features/leaders/leadership_test.cc
           quorum/overwrite_test.cc routing/parked_requests_test.cc features/leaders/write_router_test.cc

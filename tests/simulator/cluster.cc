@@ -71,7 +71,6 @@ Cluster::Cluster(const RunOptions& options)
       claims_(plan_),
       sessions_(plan_),
       transactions_(plan_),
-      backups_(plan_.seed, &transactions_),
       locks_(edits_.bucket()) {
   checker_.SetRottenNow([this](KeyIndex key) {
     uint64_t copies = 0;

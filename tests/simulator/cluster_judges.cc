@@ -162,19 +162,9 @@ void Cluster::AskRegisters() {
 void Cluster::AskTransactions() {
   constexpr Duration kFounding = std::chrono::seconds(2);
   if (!plan_.transactions || world_.now < VirtualTime(kFounding)) return;
-  if (plan_.backups) TakeBackup();
   for (uint64_t left = random_.Below(6); left > 0; --left) {
     AskTransaction(transactions_.Draw(world_.now));
   }
-}
-
-void Cluster::TakeBackup() {
-  const auto answers = [&](const std::unique_ptr<SimNode>& each) {
-    return each->running() && !each->stopping() && !each->paused(world_.now) && each->Settled();
-  };
-  const std::string wrong =
-      backups_.Step(nodes_, KeptAllDisks() && std::ranges::all_of(nodes_, answers));
-  if (!wrong.empty()) checker_.Fail(wrong);
 }
 
 void Cluster::AskTransaction(TransactionJudge::Ask&& ask) {

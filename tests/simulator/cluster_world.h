@@ -15,7 +15,6 @@
 #include "ring/layout.h"
 #include "tests/simulator/availability/availability.h"
 #include "tests/simulator/checkers/backlog_checker.h"
-#include "tests/simulator/checkers/backup_judge.h"
 #include "tests/simulator/checkers/checker.h"
 #include "tests/simulator/checkers/claim_judge.h"
 #include "tests/simulator/checkers/edit_judge.h"
@@ -139,7 +138,6 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void CheckRegisters();
   void AskSessions();
   void AskTransactions();
-  void TakeBackup();
   void AskTransaction(TransactionJudge::Ask&& ask);
   void ReadAfterTransactions();
   void CheckTransactions();
@@ -202,7 +200,6 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   ClaimJudge claims_;
   SessionJudge sessions_;
   TransactionJudge transactions_;
-  BackupJudge backups_;
   LockJudge locks_;
   bool edits_begun_ = false;
 

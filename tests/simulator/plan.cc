@@ -186,7 +186,7 @@ void DrawRollbacks(Random random, Plan* plan) {
   // A node that serves before it has heard any other member cannot know that its disk is old.
   plan->node.lease_wait = seconds(30);
   plan->settings_change = plan->replicas_change = false;
-  plan->edits = plan->registers = plan->claims = plan->transactions = plan->backups = false;
+  plan->edits = plan->registers = plan->claims = plan->transactions = false;
   std::erase_if(plan->buckets, [](const BucketPlan& bucket) { return bucket.moves; });
   for (BucketPlan& bucket : plan->buckets) {
     bucket.properties.n = std::max<uint8_t>(bucket.properties.n, 2);
@@ -510,7 +510,6 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.registers = Random(options.seed ^ 0x72656773).Chance(1, 3);
   plan.claims = plan.registers && options.seed % 2 == 0;
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
-  plan.backups = plan.transactions && options.seed % 2 == 1;
   DrawRedis(Random(options.seed ^ 0x72657370), options, &plan);
   if (!options.tables) DrawRollbacks(Random(options.seed ^ 0x736e6170), &plan);
   DrawZoneQuorum(Random(options.seed ^ 0x777a6f6e), &plan);
@@ -603,7 +602,6 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.transactions) text += "clients use transactions\n";
   if (plan.rewinds) text += "backups are rewound\n";
   if (plan.has_ledger) text += "a client keeps a ledger in a logged database\n";
-  if (plan.backups) text += "backups are taken\n";
   if (plan.redis) {
     text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,
                         plan.redis->has_log          ? ", which has a replicated log"

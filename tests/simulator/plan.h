@@ -295,8 +295,6 @@ struct Plan {
   bool claims =
       false;  // and race for its keys, which come and go (tests/simulator/checkers/claim_judge.h)
   bool sessions = false;  // and sessions (tests/simulator/checkers/session_judge.h)
-  bool backups =
-      false;  // are taken while transactions run (tests/simulator/checkers/backup_judge.h)
   bool transactions =
       false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
   bool rewinds = false;       // tests/simulator/rewind/rewind_judge.h

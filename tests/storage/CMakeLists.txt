@@ -1,5 +1,5 @@
 eddy_test(storage_test IN core_test
-  SOURCES census/census_test.cc features/change_log_test.cc trees/hash_tree_test.cc identity_test.cc records/key_test.cc
+  SOURCES census/census_test.cc features/change_log_test.cc trees/hash_tree_test.cc identity_test.cc migration_test.cc records/key_test.cc
           census/live_tokens_test.cc memory_engine_test.cc records/record_cache_test.cc
           features/log/clearings_test.cc features/log/log_test.cc records/record_codec_test.cc records/record_sketch_test.cc
           records/record_patch_test.cc store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc

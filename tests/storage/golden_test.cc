@@ -221,8 +221,7 @@ TEST(GoldenNow, WritesTheSameBytes) {
   TempDir scratch;
   WriteDirectory(scratch / "data");
   if (const char* wanted = std::getenv("EDDY_WRITE_GOLDEN")) WriteDirectory(wanted);
-  fs::copy(fs::path(EDDY_GOLDEN_DIR) / ("format-" + std::to_string(kFormatFounded)),
-           scratch / "golden");
+  fs::copy(fs::path(EDDY_GOLDEN_DIR) / "format-1", scratch / "golden");
   const auto now = *RocksEngine::OpenToRead(scratch / "data");
   const auto then = *RocksEngine::OpenToRead(scratch / "golden");
   for (const Space space : {Space::kData, Space::kHints, Space::kMeta}) {
@@ -231,7 +230,8 @@ TEST(GoldenNow, WritesTheSameBytes) {
       CHECK(engine
                 ->Scan(space, {}, {},
                        [&](std::string_view key, std::string_view row) {
-                         found.emplace_back(key, row);
+                         const bool is_of_migration = key == "format" || key == "summaries";
+                         if (!is_of_migration) found.emplace_back(key, row);
                          return true;
                        })
                 .has_value());

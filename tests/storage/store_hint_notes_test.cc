@@ -18,7 +18,6 @@ class HintNoteTest : public StoreTest {
 
   HintNoteTest() {
     store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, nullptr, 0, HintLedger(kBytesMax));
-    store_->UseFormat(kFormatOfHintNotes);
     EXPECT_TRUE(Hint("first", Value(1, kBytesMax), HintOverflow::kNoteIfIncluded));
   }
 
@@ -64,7 +63,6 @@ TEST_F(HintNoteTest, AReplicaKeepsTheKeyAndAFallbackNodeRefuses) {
   EXPECT_EQ(ledger().refused(), 2U) << "neither value was stored";
   EXPECT_EQ(ledger().dropped(), 0U);
   EXPECT_FALSE(ledger().HasDropped(kAway));
-  EXPECT_EQ(FormatOfRows(&engine_), kFormatOfHintNotes);
   EXPECT_FALSE(Hint("key", Value(3, 1), HintOverflow::kRefuse)) << "a note is no copy";
 }
 
@@ -107,18 +105,11 @@ TEST_F(HintNoteTest, NotesHaveALimitToo) {
   EXPECT_FALSE(ledger().HasDropped(kAway));
 }
 
-TEST_F(HintNoteTest, NoneIsKeptWhileTheUpgradeIsHeld) {
-  store_->UseFormat(kFormatOfHintNotes - 1);
-  EXPECT_FALSE(Hint("key", Value(2, 1), HintOverflow::kNoteIfIncluded));
-  EXPECT_TRUE(ledger().HasDropped(kAway));
-}
-
 TEST_F(HintNoteTest, AStartCountsThem) {
   engine_ = MemoryEngine();
   Random random(1);
   ASSERT_TRUE(OpenIdentity(&engine_, {.cluster = "test"}, &random));
   store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, nullptr, 0, HintLedger(kBytesMax));
-  store_->UseFormat(kFormatOfHintNotes);
   ASSERT_TRUE(Hint("first", Value(1, kBytesMax), HintOverflow::kNote));
   ASSERT_TRUE(Hint("key", Value(2, 1), HintOverflow::kNote));
   EXPECT_EQ(OpenIdentity(&engine_, {.cluster = "test"}, &random)->hints, ledger().usage());

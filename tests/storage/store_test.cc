@@ -600,16 +600,4 @@ TEST_F(StoreTest, AJoinSaysWhetherItHasChangedAChunk) {
   }
 }
 
-TEST_F(StoreTest, AChunkAloneHasADirectoryOfItsFormat) {
-  Random random(1);
-  ASSERT_TRUE(OpenIdentity(&engine_, {.cluster = "c"}, &random).has_value());
-  const std::string chunk = KeyOfChunk(kKey, "\x01");
-  Execute(1, MakePut("v"), Durability::kSync, kKey);
-  Commit();
-  EXPECT_LT(FormatOf(&engine_).value_or(kFormatFounded), kFormatOfChunks);
-  Execute(2, MakePut("v"), Durability::kSync, chunk);
-  Commit();
-  EXPECT_EQ(FormatOf(&engine_), kFormatOfChunks);
-}
-
 }  // namespace eddy::storage

@@ -47,7 +47,7 @@ ADMIN_CALLS = {
     "changes no stored data, and is refused by a node that holds the vote": "region.promote",
     "needs a node that was started for tests": "fault.set",
     "deletes history only with purge, which undo.show previews": "compact.start",
-    "harmless": "backup.pause, backup.record, cluster.clear, "
+    "harmless": "backup.record, cluster.clear, "
                 "cluster.stage, log.level, repair.start, tasks.cancel, undo.save, upgrade.hold",
 }
 

@@ -57,7 +57,7 @@ class PackageTest(unittest.TestCase):
         run("dpkg-deb", "-e", self.package, control)
         with open(os.path.join(control, "conffiles"), encoding="utf-8") as file:
             self.assertEqual(file.read(), "/etc/eddy/eddy.toml\n")
-        for script in ("preinst", "postinst", "prerm", "postrm"):
+        for script in ("postinst", "prerm", "postrm"):
             path = os.path.join(control, script)
             self.assertEqual(os.stat(path).st_mode & 0o777, 0o755)
             run("sh", "-n", path)

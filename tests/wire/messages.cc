@@ -89,7 +89,6 @@ Hello MakeHello(Random* random) {
   hello.node_name = MakeText(random);
   hello.doors = MakeDoors(random);
   hello.layout = MakeDigest(random);
-  hello.answers_nodes = random->Chance(1, 2);
   if (random->Chance(1, 2)) hello.announced = MakeDoors(random);
   return hello;
 }
@@ -274,7 +273,6 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                       static_cast<uint32_t>(op),
                       op % 2 == 0,
                       static_cast<uint32_t>(op % 7)};
-      reply.offers_filter = op % 3 == 0;
       reply.is_damaged = op % 5 == 0;
       const size_t hashes = random->Chance(1, 2) ? kTreeFan : 0;
       for (size_t i = 0; i < hashes; ++i) reply.hashes.push_back(MakeDigest(random));

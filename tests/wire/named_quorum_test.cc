@@ -16,16 +16,5 @@ TEST(NamedQuorum, IsReadFromANameAndNeverFromANumber) {
   }
 }
 
-TEST(NamedQuorum, IsResolvedFromTheRefusalOfAnOlderNode) {
-  const std::string refusal = "w = 255 can never be met with n = 5: lower w or raise n";
-  EXPECT_EQ(ReplicasInRefusal({Code::kInvalidArgument, refusal}), 5U);
-  EXPECT_FALSE(ReplicasInRefusal({Code::kUnavailable, refusal}));
-  EXPECT_FALSE(ReplicasInRefusal({Code::kInvalidArgument, "w = 4 can never be met with n = 3"}));
-  QuorumOptions quorum{.r = 2, .w = kAllReplicas, .pw = kMajorityOfReplicas};
-  EXPECT_TRUE(ResolveQuorumNames(5, &quorum));
-  EXPECT_EQ(quorum, (QuorumOptions{.r = 2, .w = 5, .pw = 3}));
-  EXPECT_FALSE(ResolveQuorumNames(5, &quorum));
-}
-
 }  // namespace
 }  // namespace eddy::wire

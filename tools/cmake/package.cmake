@@ -87,7 +87,7 @@ its own.")
 set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS passwd)
 # For backups on S3.
 set(CPACK_DEBIAN_NODE_PACKAGE_RECOMMENDS ca-certificates)
-foreach(script conffiles preinst postinst prerm postrm)
+foreach(script conffiles postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/tools/packaging/${script})
 endforeach()
 

@@ -11,7 +11,6 @@
 #include "client/name_lookup.h"
 #include "client/node_pool.h"
 #include "client/routing.h"
-#include "wire/releases.h"
 
 namespace eddy::tools {
 
@@ -25,11 +24,6 @@ constexpr Duration kConnectedHeadStart = std::chrono::milliseconds(250);
 constexpr Duration kLastRouteConnectMax = std::chrono::milliseconds(1500);
 // How often the times above are checked.
 constexpr Duration kRouteReviewPeriod = std::chrono::milliseconds(20);
-
-bool TakesRelayedCalls(std::string_view software) {
-  constexpr uint32_t kFirstFormat = 19;
-  return wire::FormatReadBy(software) >= kFirstFormat;
-}
 
 }  // namespace
 
@@ -93,9 +87,6 @@ class ClusterAccess::Call {
     const std::optional<Error>& error = (own == routes_.end() ? routes_.front() : *own).error;
     reply_ = error ? std::unexpected(*error) : Silence();
     done_ = std::ranges::all_of(routes_, [](const Route& each) { return each.error.has_value(); });
-    if (is_too_old_ && done_) {
-      reply_.error().text += "; a node before version 0.5 takes this call only directly";
-    }
     if (newcomer_) reply_ = client::StatusAnswer{.status = *newcomer_};
   }
 
@@ -112,11 +103,6 @@ class ClusterAccess::Call {
     client::Connection& connection = *route->connection;
     connection.Advance();
     route->error = connection.broken();
-    if (connection.ready() && route->is_detour && !question_->only_reads &&
-        !TakesRelayedCalls(connection.hello().software)) {
-      is_too_old_ = true;
-      route->error = Error{Code::kUnavailable, "cannot be reached"};
-    }
     const auto is_dead_end = [](const Route& each) { return each.is_detour && each.error; };
     if (!route->error && !connection.connected() && std::ranges::any_of(routes_, is_dead_end) &&
         client::TimeIn({}) >= route->began + kLastRouteConnectMax) {
@@ -129,9 +115,7 @@ class ClusterAccess::Call {
 
   void NoteNewcomer(const Route& route) {
     const wire::Hello& hello = route.connection->hello();
-    // An older node does not say whether it has joined.
-    if (hello.node.IsNone() || hello.layout != Digest() || !TakesRelayedCalls(hello.software))
-      return;
+    if (hello.node.IsNone() || hello.layout != Digest()) return;
     if (hello.node == route.address.node || !route.options.pin->Check(route.address, hello)) return;
     newcomer_ = wire::NodeStatus{.cluster = hello.cluster,
                                  .software = hello.software,
@@ -159,7 +143,6 @@ class ClusterAccess::Call {
   const Question* question_;
   bool chosen_ = false;
   bool done_ = false;
-  bool is_too_old_ = false;
   std::optional<wire::NodeStatus> newcomer_;
   Result<client::Reply> reply_ = Silence();  // the result if the call ended now
 };
@@ -189,10 +172,8 @@ void ClusterAccess::NoteEntry(client::Address address, const wire::NodeStatus& s
                               Duration took) {
   address.node = status.node;
   const std::scoped_lock lock(mutex_);
-  entry_ = Entry{.address = std::move(address),
-                 .relays = TakesRelayedCalls(status.software),
-                 .spans_regions = status.regions.size() > 1,
-                 .took = took};
+  entry_ = Entry{
+      .address = std::move(address), .spans_regions = status.regions.size() > 1, .took = took};
 }
 
 Duration ClusterAccess::MemberTimeout(const GlobalOptions& global) const {
@@ -213,7 +194,7 @@ ClusterAccess::Call ClusterAccess::Plan(const GlobalOptions& global, const clien
   routes.push_back({.address = node, .options = options});
   const std::scoped_lock lock(mutex_);
   const bool is_entry = entry_ && node.node == entry_->address.node;
-  if (entry_ && !node.node.IsNone() && (is_entry || entry_->relays)) {
+  if (entry_ && !node.node.IsNone()) {
     if (node.IsAt(entry_->address)) routes.clear();
     // Also for the entry node itself, because a load balancer may choose another node this time.
     options.relayed = true;
@@ -277,24 +258,17 @@ Result<ClusterAccess::Port> ClusterAccess::FindPort(const GlobalOptions& global,
                                                     const wire::MemberStatus& member,
                                                     wire::PortSwitch::Protocol protocol) {
   const client::Address announced = client::AddressOf(member);
-  const Question none{.wait = global.timeout, .only_reads = true};
+  const Question none{.wait = global.timeout};
   std::vector<Call> calls = Run(global, {announced}, none);
   const Call::Route* const route = calls.front().chosen();
   if (route == nullptr) {
     return Fail(Code::kUnavailable, member.name + ": " + calls.front().TakeReply().error().text);
   }
-  if (const Digest cluster = route->connection->hello().layout; cluster != Digest()) {
-    return Port{.address = route->address, .preamble = wire::EncodePortSwitch({protocol, cluster})};
+  const Digest cluster = route->connection->hello().layout;
+  if (cluster == Digest()) {
+    return Fail(Code::kUnavailable, member.name + ": it has not joined a cluster yet");
   }
-  // A node before 0.5 does not switch. Its other ports are trusted if its native one is right.
-  if (!route->address.IsAt(announced)) {
-    const auto direct =
-        client::Connection::Connect(announced, client::ConnectionOptionsOf(ClientOptions(global)),
-                                    client::TimeIn(global.timeout));
-    if (!direct) return std::unexpected(direct.error());
-  }
-  const bool is_http = protocol == wire::PortSwitch::Protocol::kHttp;
-  return Port{.address = {announced.host, is_http ? member.doors.http : member.doors.resp}};
+  return Port{.address = route->address, .preamble = wire::EncodePortSwitch({protocol, cluster})};
 }
 
 }  // namespace eddy::tools

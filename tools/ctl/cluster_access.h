@@ -52,7 +52,6 @@ class ClusterAccess {
     std::function<Status(client::Connection*)> send;
     Duration wait{};  // for all nodes together
     bool one_is_enough = false;
-    bool only_reads = false;  // so a member of version 0.4 answers it through the entry node too
     // Then a node that has not joined, at the address of a member that cannot be reached, counts as
     // an answer, because it may be that member without its disk. Only its hello is used.
     bool is_for_status = false;
@@ -88,7 +87,6 @@ class ClusterAccess {
   class Call;
   struct Entry {
     client::Address address;  // with its id
-    bool relays = false;
     bool spans_regions = false;
     Duration took{};
   };

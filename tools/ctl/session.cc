@@ -20,7 +20,7 @@ Error NotAsked() { return {Code::kCorruption, "the node sent an unexpected reply
 std::vector<Result<wire::NodeStatus>> AskStatuses(const GlobalOptions& global,
                                                   const std::vector<client::Address>& nodes,
                                                   ClusterAccess::Question question) {
-  question.only_reads = question.is_for_status = true;
+  question.is_for_status = true;
   question.send = [](client::Connection* connection) {
     return connection->SendStatusRequest(kQuestion);
   };
@@ -124,9 +124,7 @@ std::vector<Result<std::string>> AskAdminOfAll(const GlobalOptions& global,
   const bool in_passing = nodes.size() > 1 && OnlyLooks(call);
   std::vector<Result<std::string>> answers;
   const ClusterAccess::Question question{
-      .send = send,
-      .wait = in_passing ? global.access->MemberTimeout(global) : global.timeout,
-      .only_reads = OnlyLooks(call)};
+      .send = send, .wait = in_passing ? global.access->MemberTimeout(global) : global.timeout};
   for (auto& reply : global.access->Ask(global, nodes, question)) {
     if (!reply) {
       answers.emplace_back(std::unexpected(reply.error()));

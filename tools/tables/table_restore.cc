@@ -17,17 +17,16 @@ namespace eddy::tools {
 
 namespace {
 
-// With old nodes, a new table has this tag until the restore has added the indexes. A
+// A restore by an earlier release gave a new table this tag until it had added the indexes. A
 // repeated restore tells by it that nobody has dropped them on purpose.
 constexpr const char* kIndexesFollowTag = "eddy:restore";
 
-// Returns whether the mark was there.
-bool MarkIndexesFollow(insight::Table* table, bool follow) {
+// Removes the tag, and returns whether it was there.
+bool TakeIndexesFollowTag(insight::Table* table) {
   auto details = ParseNodeAnswer(table->details);
   auto& tags = details["tags"];
   if (!tags.is_object()) tags = nlohmann::ordered_json::object();
   const bool was_marked = tags.erase(kIndexesFollowTag) > 0;
-  if (follow) tags[kIndexesFollowTag] = "indexes follow";
   if (tags.empty()) details.erase("tags");
   table->details = details.dump();
   return was_marked;
@@ -65,7 +64,6 @@ std::string WrongWithTableName(const std::string& name) {
 Result<TableRestore> TableRestore::Choose(const GlobalOptions& global, const SettingValues& backup,
                                           const TableScope& scope) {
   TableRestore restore(global);
-  restore.has_old_nodes_ = scope.has_old_nodes;
   restore.id_min_ = NextTableIdIn(backup);
   std::vector<std::string> names;
   for (auto& [name, table] : TablesIn(backup)) {
@@ -106,23 +104,8 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
                           .needs_other_name = true});
       return true;
     }
-    // Joined items replace the stored ones as they are, so the stream would miss the changes.
-    // One that is closing would lose the records that still wait in the items.
-    const bool has_stream = HasOpenStream(cluster, there->second);
-    if (has_stream && has_old_nodes_) {
-      refused_.push_back(
-          {.table = saved.name,
-           .why = fmt::format("this cluster's table {0} has a stream, which would miss the "
-                              "restored items until the upgrade is finished. Turn it off and wait "
-                              "until it has closed, with "
-                              "'eddyctl table set {0} stream=off'",
-                              name),
-           .needs_other_name = true});
-      return true;
-    }
-    if (has_stream || !there->second.indexes.empty()) {
-      has_stale_indexes_ = has_old_nodes_;
-      if (!has_old_nodes_) imported_.insert(there->second.Bucket());
+    if (HasOpenStream(cluster, there->second) || !there->second.indexes.empty()) {
+      imported_.insert(there->second.Bucket());
     }
     buckets_[saved.Bucket()] = there->second.Bucket();
     return false;
@@ -133,8 +116,7 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
     NoteDifferences(name, is_present ? &present.at(name) : nullptr);
     if (!is_present) missing_.insert(name);
     insight::Table table = is_present ? present.at(name) : saved;
-    if (has_old_nodes_ || MarkIndexesFollow(&table, false) ||
-        (is_present && lost.Contains(ListedParent(table.parent)))) {
+    if (TakeIndexesFollowTag(&table) || (is_present && lost.Contains(ListedParent(table.parent)))) {
       rebuilt_.push_back(name);
     }
   }
@@ -197,7 +179,6 @@ Status TableRestore::CreateMissing() {
     if (!*table) {
       made.name = name;
       made.newest_id = made.id = (*next_id)++;
-      if (has_old_nodes_) made.indexes.clear();
       // No member can know the table without its indexes, so they need no backfill.
       for (insight::TableIndex& index : made.indexes) {
         made.newest_id = index.id = (*next_id)++;
@@ -208,10 +189,10 @@ Status TableRestore::CreateMissing() {
       if (name != saved.name) made.ttl_attribute.clear();
       // Like the copy of a bucket, it spends no disk space on a history.
       made.point_in_time = made.point_in_time && name == saved.name;
-      MarkIndexesFollow(&made, has_old_nodes_ && !saved.indexes.empty());
+      TakeIndexesFollowTag(&made);
     }
-    if (made.keys != saved.keys || (made.stream && has_old_nodes_)) return TableWasChanged(name);
-    if (!has_old_nodes_ && (made.stream || !made.indexes.empty())) imported_.insert(made.Bucket());
+    if (made.keys != saved.keys) return TableWasChanged(name);
+    if (made.stream || !made.indexes.empty()) imported_.insert(made.Bucket());
     buckets_[saved.Bucket()] = made.Bucket();
     *table = std::move(made);
     return {};
@@ -232,7 +213,7 @@ Status TableRestore::BeginRebuilds() {
       return TableWasChanged(name);
     }
     insight::Table& table = **edited;
-    const bool indexes_follow = MarkIndexesFollow(&table, false);
+    const bool indexes_follow = TakeIndexesFollowTag(&table);
     for (insight::TableIndex index : saved.indexes) {
       index.id = index.retired_id = 0;
       if (indexes_follow && table.FindIndex(index.name) == nullptr) {

@@ -1,9 +1,6 @@
 // The tables of a restore. A table that the cluster lacks is created under a new id, so its items
 // go to another hidden bucket than they came from. Index entries and streams are not restored: in a
-// table that has any, the nodes write each item like a client's.
-//
-// Nodes of version 0.4 cannot do that. With them, items are joined, indexes are rebuilt afterwards,
-// and a table with a stream is refused. One thread.
+// table that has any, the nodes write each item like a client's. One thread.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +22,9 @@ namespace eddy::tools {
 std::string WrongWithTableName(const std::string& name);
 
 struct TableScope {
-  std::string table = {};      // not empty: only this one
-  std::string as = {};         // its name in the cluster, if that is another
-  std::string bucket = {};     // not empty: only the tables with this parent
-  bool has_old_nodes = false;  // the cluster's format is that of version 0.4 or older
+  std::string table = {};   // not empty: only this one
+  std::string as = {};      // its name in the cluster, if that is another
+  std::string bucket = {};  // not empty: only the tables with this parent
 };
 
 class TableRestore {
@@ -56,7 +52,6 @@ class TableRestore {
   const std::vector<std::string>& warnings() const { return warnings_; }
   // Whether a table that the cluster has already has indexes that lack the restored items until
   // they are rebuilt.
-  bool has_stale_indexes() const { return has_stale_indexes_; }
   // The names of those that the cluster lacks.
   const std::set<std::string>& missing() const { return missing_; }
   // As RestoreOptions::imported_tables.
@@ -66,7 +61,7 @@ class TableRestore {
   // Where the rows of one of the backup's hidden buckets go. Null: nowhere, or to a table that
   // CreateMissing has yet to create.
   const std::string* BucketFor(std::string_view saved) const;
-  // Has the nodes rebuild the indexes that may lack entries, after a loss or with old nodes.
+  // Has the nodes rebuild the indexes that may lack entries, after a loss.
   [[nodiscard]] Status BeginRebuilds();
   // Ends when those are complete; otherwise as WaitForIndexes.
   [[nodiscard]] Status AwaitRebuilds() const;
@@ -85,8 +80,6 @@ class TableRestore {
   std::vector<Refusal> refused_;
   std::set<std::string, std::less<>> chosen_;
   std::vector<std::string> warnings_;
-  bool has_old_nodes_ = false;
-  bool has_stale_indexes_ = false;
   std::set<std::string> missing_;
   std::set<std::string, std::less<>> imported_;
   std::vector<std::string> rebuilt_;

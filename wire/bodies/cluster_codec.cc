@@ -38,8 +38,7 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto log = ToBytes(builder, news.log);
   const auto waiting = ToBytes(builder, news.waiting);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
-                                news.settings_format, /*reads_outcomes=*/true,
-                                /*counts_machines=*/true, news.disk_format, news.settings_stored,
+                                news.settings_format, news.disk_format, news.settings_stored,
                                 news.common_format, news.holds_upgrade, waiting);
 }
 

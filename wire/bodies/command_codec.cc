@@ -53,12 +53,11 @@ Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice
   const StallTimes stalls = notice.times.stalls.value_or(StallTimes());
   return flat::CreateLeaderNotice(
       *builder, notice.life, static_cast<uint8_t>(notice.fitness), notice.layout,
-      /*all_upgraded=*/true, notice.acknowledged, notice.wants_reply, reports,
-      ToMicroseconds(notice.times.ready_for), ToMicroseconds(notice.times.sync),
-      ToMicroseconds(notice.times.round_trip), notice.times.sync_lags,
-      static_cast<uint64_t>(notice.clock.count()), static_cast<uint64_t>(notice.echo.count()),
-      notice.times.stalls.has_value(), ToMicroseconds(stalls.links), ToMicroseconds(stalls.syncs),
-      ToMicroseconds(stalls.loop));
+      notice.acknowledged, notice.wants_reply, reports, ToMicroseconds(notice.times.ready_for),
+      ToMicroseconds(notice.times.sync), ToMicroseconds(notice.times.round_trip),
+      notice.times.sync_lags, static_cast<uint64_t>(notice.clock.count()),
+      static_cast<uint64_t>(notice.echo.count()), notice.times.stalls.has_value(),
+      ToMicroseconds(stalls.links), ToMicroseconds(stalls.syncs), ToMicroseconds(stalls.loop));
 }
 
 Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeRequest& request) {

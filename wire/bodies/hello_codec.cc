@@ -32,7 +32,7 @@ void Encoder::AppendHello(const Hello& hello, std::string* out) {
   const auto root =
       flat::CreateHello(*builder_, hello.version, hello.version_oldest, cluster, software, &node,
                         node_name, doors, &layout, hello.payload_bytes_max, gossip_key,
-                        hello.answers_nodes, announced, hello.started_ms);
+                        /*answers_nodes=*/true, announced, hello.started_ms);
   Finish(FrameKind::kHello, root.o, out);
 }
 
@@ -52,7 +52,6 @@ Result<Hello> DecodeHello(std::string_view payload) {
   hello.layout = FromDigest(flat.layout());
   hello.payload_bytes_max = flat.payload_bytes_max();
   hello.gossip_key = FromBytes(flat.gossip_key());
-  hello.answers_nodes = flat.answers_nodes();
   if (flat.announced() != nullptr) hello.announced = FromDoors(flat.announced());
   hello.started_ms = flat.started_ms();
   return hello;

@@ -27,7 +27,7 @@ Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& 
 Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& reply) {
   const auto record = ToBytes(builder, reply.record);
   const auto error = ToError(builder, reply.error);
-  return flat::CreateReadReply(*builder, error, reply.same, record, /*takes_brief=*/true);
+  return flat::CreateReadReply(*builder, error, reply.same, record);
 }
 
 Offset<flat::DigestRequest> ToBody(FlatBufferBuilder* builder, const DigestRequest& request) {

@@ -28,7 +28,7 @@ Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& repl
   const auto flat_hashes = hashes.empty() ? Offset<flatbuffers::Vector<const flat::Digest*>>()
                                           : builder->CreateVectorOfStructs(hashes);
   return flat::CreateTreeReply(*builder, reply.known, reply.same, flat_hashes, reply.subtrees,
-                               reply.is_filling, reply.question, reply.offers_filter,
+                               reply.is_filling, reply.question, /*offers_filter=*/true,
                                reply.is_damaged);
 }
 
@@ -151,7 +151,6 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
                   .subtrees = flat.subtrees(),
                   .is_filling = flat.is_filling(),
                   .question = flat.question(),
-                  .offers_filter = flat.offers_filter(),
                   .is_damaged = flat.is_damaged()};
   const size_t count = flat.hashes() == nullptr ? 0 : flat.hashes()->size();
   if (count != 0 && (!std::has_single_bit(count) || count < kTreeFan / 2 || count > kTreeLeaves ||

@@ -30,7 +30,6 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
   if (coordination.origin.command.repeated && coordination.one_order) {
     executor_.reader().Outbid(coordination.key, 1);
   }
-  if (SpansKeys(kind) && !coordination.origin.waits_since) ++scripts_begun_;
   if (auto* const program = std::get_if<ProgramCommand>(&kind)) {
     return executor_.BeginProgram(context, std::move(coordination), std::string(program->program),
                                   std::move(program->keys));
@@ -150,29 +149,17 @@ void Commands::TakeInbox(OpContext& context) {
 }
 
 void Commands::Tick(OpContext& context) {
-  // A node that stops lets paused transactions through, so that they can end.
-  if (room_.closed()) pause_.Begin(context.now.monotonic, {});
   transactions_.Tick(context);
   executor_.Tick(context);
   blocking_.Tick(context);
   Advance(context);
-  // Otherwise a backup could take the end of a clearing from a lagging replica, and miss the
-  // tombstones in the earlier checkpoints of the others.
-  if (!pause_.Lasts(context.now.monotonic)) sweeps_.Tick(context);
+  sweeps_.Tick(context);
 }
 
 std::vector<uint64_t> Commands::Ids() const {
   std::vector<uint64_t> ids = executor_.runs().Ids();
   for (const uint64_t id : transactions_.Ids()) ids.push_back(id);
   return ids;
-}
-
-PauseState Commands::PauseStateAt(MonotonicTime now) {
-  return {.paused = pause_.Lasts(now),
-          .running = transactions_.size() + executor_.CountScripts() +
-                     executor_.voted().flushes_running() + node_.logs.CountUnappliedPrograms(),
-          .activity = node_.lease.lease().boot + scripts_begun_ + transactions_.finishes_begun() +
-                      executor_.voted().flushes_begun()};
 }
 
 }  // namespace eddy::node

@@ -16,7 +16,6 @@
 #include "node/features/commands/blocking/waiting_room.h"
 #include "node/features/commands/executor.h"
 #include "node/features/commands/reads/read_runs.h"
-#include "node/features/commands/transactions/transaction_pause.h"
 #include "node/features/commands/transactions/transactions.h"
 #include "node/features/commands/transactions/unsettled_keys.h"
 #include "node/features/log/clearing_sweeps.h"
@@ -34,9 +33,7 @@ class Commands {
         executor_(services, &room_),
         transactions_(services, &executor_),
         blocking_(services, &room_),
-        unsettled_(services, &transactions_) {
-    executor_.voted().Obey(&pause_);
-  }
+        unsettled_(services, &transactions_) {}
 
   // This node leads the key.
   void Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action);
@@ -65,7 +62,6 @@ class Commands {
   size_t size() const { return executor_.runs().size() + transactions_.size(); }
   std::vector<uint64_t> Ids() const;
   bool Has(uint64_t id) { return executor_.Has(id) || transactions_.Has(id); }
-  PauseState PauseStateAt(MonotonicTime now);
 
   Executor& executor() { return executor_; }
   const Executor& executor() const { return executor_; }
@@ -76,8 +72,6 @@ class Commands {
   WaitingRoom& room() { return room_; }
   const WaitingRoom& room() const { return room_; }
   UnsettledKeys& unsettled() { return unsettled_; }
-  TransactionPause& pause() { return pause_; }
-  const TransactionPause& pause() const { return pause_; }
 
  private:
   void TakeInbox(OpContext& context);
@@ -90,8 +84,6 @@ class Commands {
   UnsettledKeys unsettled_;
   ClearingSweeps sweeps_{node_, &executor_.reader(), &room_};
   ReadRuns read_runs_{node_, &executor_};
-  TransactionPause pause_;
-  uint64_t scripts_begun_ = 0;  // and transactions
 };
 
 }  // namespace eddy::node

@@ -258,7 +258,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   Commit& commit = commits_.For(opened);
   Commit::Edits later = commit.ScreenCommands(context, opened, &turn.edits);
   const bool has_blind = opened.is_partial &&
-                         node_.view.common_format >= storage::kFormatOfBlindAdditions &&
+
                          MarkBlindAdditions(&opened, &turn.edits);
   if (opened.is_partial && !opened.error) RefuseDeletes(context, opened, &order_, &turn.edits);
   const size_t in_run =
@@ -598,16 +598,6 @@ void Executor::Tick(OpContext& context) {
 bool Executor::AnyPlacedBefore(uint64_t epoch) const {
   const auto is_older = [&](uint64_t run) { return runs_.Find(run)->coordination().epoch < epoch; };
   return queue_.AnyPlacedBefore(epoch) || std::ranges::any_of(runs_.Ids(), is_older);
-}
-
-size_t Executor::CountScripts() {
-  size_t scripts = 0;
-  for (const uint64_t id : runs_.Ids()) {
-    const Run& run = *runs_.Find(id);
-    if (run.kind != Run::Kind::kProgram) continue;
-    for (const Run::Request& request : run.requests) scripts += request.may_wait() ? 0U : 1U;
-  }
-  return scripts;
 }
 
 }  // namespace eddy::node

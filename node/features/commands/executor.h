@@ -84,7 +84,6 @@ class Executor {
   ReplyGate& reply_gate() { return reply_gate_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
-  VotedChunks& voted() { return commits_.voted(); }
 
   // A command on one key.
   void Queue(OpContext& context, EditQueue::Edit&& edit);
@@ -130,8 +129,6 @@ class Executor {
   // Whether a command has not ended that an older topology has placed. It may have no operation in
   // flight, and still write to the replicas of that topology.
   bool AnyPlacedBefore(uint64_t epoch) const;
-  // Scripts and EXECs in progress, not counting blocking commands.
-  size_t CountScripts();
 
  private:
   // --- Queue and read

@@ -32,7 +32,7 @@ void BatchJournal::NoteSingleCopy(std::string_view bucket, MonotonicTime now, Ef
   }
   single_copies_.emplace(bucket, now);
   std::string row = storage::SingleCopyRowKey(bucket);
-  storage::PutMetaVerb put{.value = {}, .format = storage::kFormatOfResends};
+  storage::PutMetaVerb put{.value = {}};
   storage::SealRow(row, &put.value);
   effects->verbs.push_back({.id = kNobodyWaits,
                             .key = std::move(row),
@@ -51,7 +51,7 @@ uint32_t BatchJournal::Open(Effects* effects) {
     // The page itself counts as a write until it is complete.
     pages_[*current_] = {.writes = 1, .on_disk = true, .serial = pages_opened_++};
     constexpr size_t kUsualBytes = 512;
-    storage::PutMetaVerb row{.value = {}, .format = storage::kFormatOfResends};
+    storage::PutMetaVerb row{.value = {}};
     row.value.reserve(kUsualBytes);
     AppendU64(&row.value, life_);
     verb_ = effects->verbs.size();

@@ -18,11 +18,6 @@ void LeaderPath::Write(OpContext& context, PlacedRequest& write) {
 
 void LeaderPath::Run(OpContext& context, PlacedRequest& write) {
   wire::ClientRequest& request = write.request;
-  if (!write.IsRetry() && commands_.pause().Stops(context.now.monotonic, write.origin, request)) {
-    request.deadline = write.wait;
-    return context.parked.Park(context, {Awaited::Kind::kEndOfPause},
-                               {write.origin, std::move(request), write.deadline});
-  }
   Coordination coordination = steps_.CoordinationOf(context, write);
   if (!steps_.AcceptsWrite(context, write, &coordination)) return;
   if (auto* const edit = std::get_if<wire::EditAction>(&request.action)) {

@@ -142,9 +142,8 @@ bool ServedOutcome::Revoke(OpContext& context, PeerIndex leader) {
   context.effects.verbs.push_back(
       {.id = op_,
        .key = storage::RevokedRowKey(request_.leader),
-       .action =
-           storage::PutMetaVerb{.value = storage::RevokedRowValue(request_.leader, request_.life),
-                                .format = storage::kFormatOfResends}});
+       .action = storage::PutMetaVerb{
+           .value = storage::RevokedRowValue(request_.leader, request_.life)}});
   return false;
 }
 

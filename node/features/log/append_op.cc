@@ -271,7 +271,7 @@ bool AppendOp::Progress(OpContext& context) {
 
 void AppendOp::KeepHints(OpContext& context, PlaceMask places) {
   // A note needs the record in this node's store.
-  if (!is_sent_ || context.common_format < storage::kFormatOfHintNotes) return;
+  if (!is_sent_) return;
   // Hints that a full replica refuses would keep tombstones from being removed.
   const PlaceMask missed = places & ~(acked_ | Self() | terms_.deferred | terms_.left_out);
   for (size_t place = 0; place < placement().replicas.size(); ++place) {

@@ -412,7 +412,7 @@ Status DatabaseLog::Recover(OpContext& context, const PageReads& found) {
     Open(context);
     return {};
   }
-  LogEntry& entry = open_.emplace_back(LogEntry{.number = ++entries_begun_, .has_programs = true});
+  LogEntry& entry = open_.emplace_back(LogEntry{.number = ++entries_begun_});
   for (auto& [key, record] : *changes) entry.Add(key, {}, std::move(record));
   return {};
 }
@@ -666,11 +666,6 @@ void DatabaseLog::Tick(OpContext& context) {
 bool DatabaseLog::is_idle() const {
   return op_ == 0 && open_.empty() && decided_.changes.empty() && !backlog_.has_records() &&
          !has_waiters();
-}
-
-bool DatabaseLog::has_unapplied_programs() const {
-  return decided_.has_programs || (voting_ && voting_->entry.has_programs) ||
-         std::ranges::any_of(open_, &LogEntry::has_programs);
 }
 
 }  // namespace eddy::node

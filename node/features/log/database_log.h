@@ -147,8 +147,6 @@ class DatabaseLog {
   size_t row_bytes() const { return state_ == State::kOpen && !HasOtherLeader() ? row_.size() : 0; }
   bool is_idle() const;
   bool HasAppliedAll() const { return HasApplied(entries_begun_); }
-  // Whether a backup could find a script's changes in some replicas' records and not in others'.
-  bool has_unapplied_programs() const;
 
  private:
   enum class State : uint8_t { kClosed, kElecting, kRecovering, kOpen };

@@ -302,9 +302,4 @@ Duration DatabaseLogs::SweepAge(WallTime now) const {
   return now - oldest;
 }
 
-size_t DatabaseLogs::CountUnappliedPrograms() const {
-  return static_cast<size_t>(
-      std::ranges::count_if(std::views::values(logs_), &DatabaseLog::has_unapplied_programs));
-}
-
 }  // namespace eddy::node

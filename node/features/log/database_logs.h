@@ -97,7 +97,6 @@ class DatabaseLogs {
 
   // The logs that have work left, and the calls of AwaitApply that wait.
   size_t size() const;
-  size_t CountUnappliedPrograms() const;
   size_t row_bytes() const;               // of the largest
   Duration SweepAge(WallTime now) const;  // of the oldest clearing
 

@@ -44,7 +44,6 @@ struct LogEntry {
   size_t large_changes_bytes = 0;  // likewise, of all changes that are costly to repeat
   std::vector<LogReply> replies = {};
   bool has_outcomes = false;  // or anything else in the row that has to be durable
-  bool has_programs = false;  // scripts or transactions have made some of the changes
   bool grows = false;         // it needs room on the disk
   bool awaits_apply = false;  // a reply says that all earlier entries are applied
 };

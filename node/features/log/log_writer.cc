@@ -427,7 +427,6 @@ void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& wr
   }
   const bool is_program = run.kind == node::Run::Kind::kProgram;
   entry.grows |= has_changed && run.outcome.grows;
-  entry.has_programs |= has_changed && is_program;
   if (run.stage == node::Run::Stage::kWriting) {
     expiry_.AfterRun(context, run, std::move(found), &entry);
   }

@@ -89,16 +89,13 @@ bool HomeReports::AreMostOfRegion(const std::vector<PeerIndex>& members) const {
   return 2 * topology_.CountMachines(members) > topology_.CountMachines(all);
 }
 
-HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
-                                      const cluster::View& view) {
+HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers) {
   HomeSummary all{.as_of = now, .silent_regions = UINT8_MAX};
   std::vector<PeerIndex> unheard;
   std::vector<NodeId> ids;
-  bool has_old_version = false;
   for (const PeerIndex peer : topology_.neighbours()) {
     if (const auto report = neighbours_.find(peer); report != neighbours_.end()) {
       all.Join(report->second);
-      has_old_version |= report->second.stopped_at == MonotonicTime::min();
     } else {
       unheard.push_back(peer);
       ids.push_back(peers.IdOf(peer));
@@ -108,13 +105,7 @@ HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
   if (!std::ranges::includes(missing_, ids)) missing_grew_at_ = now;
   missing_ = std::move(ids);
   all.stopped_at = std::max(all.stopped_at, missing_grew_at_);
-  // Version 0.3 says nothing about missing nodes, which leaves only its own rule.
-  const auto seems_to_run = [&](PeerIndex peer) {
-    return view.present.contains(peers.IdOf(peer)) && !peers.HasClosed(peer);
-  };
-  if (AreMostOfRegion(unheard) || (has_old_version && std::ranges::any_of(unheard, seems_to_run))) {
-    all.Join(HomeSummary::OfMissing(now, now));
-  }
+  if (AreMostOfRegion(unheard)) all.Join(HomeSummary::OfMissing(now, now));
   return all;
 }
 

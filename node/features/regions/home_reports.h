@@ -16,7 +16,6 @@
 #include <optional>
 #include <vector>
 
-#include "node/cluster/view.h"
 #include "node/routing/topology.h"
 #include "wire/peer_message.h"
 
@@ -71,7 +70,7 @@ class HomeReports {
   size_t neighbour_count() const { return neighbours_.size(); }
 
   // Updates `missing`. The result is incomplete until the others have been asked about those.
-  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers, const cluster::View& view);
+  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers);
   const std::vector<NodeId>& missing() const { return missing_; }
   // Null: it has not answered lately.
   const HomeSummary* OfRegion(MonotonicTime now, ring::RegionId region) const;

@@ -103,7 +103,7 @@ HomeSummary Homes::OwnSummary(MonotonicTime now, const std::vector<NodeId>& miss
 }
 
 HomeSummary Homes::RegionSummary(OpContext& context) {
-  HomeSummary summary = reports_.OfNeighbours(context.now.monotonic, context.peers, node_.view);
+  HomeSummary summary = reports_.OfNeighbours(context.now.monotonic, context.peers);
   summary.Join(OwnSummary(context.now.monotonic, reports_.missing()));
   return summary;
 }

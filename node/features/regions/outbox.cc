@@ -28,8 +28,7 @@ storage::StoreVerb OutboxVerb(uint64_t id, std::string key, std::string value) {
   return {.id = id,
           .key = std::move(key),
           .durability = storage::Durability::kOs,
-          .action =
-              storage::PutMetaVerb{.value = std::move(value), .format = storage::kFormatOfRegions}};
+          .action = storage::PutMetaVerb{.value = std::move(value)}};
 }
 
 bool AnyHasDroppedHints(const storage::OutboxCursors& cursors) {

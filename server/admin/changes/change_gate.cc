@@ -40,8 +40,7 @@ ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const nod
               .has_asked_to_go = cluster.has_asked_to_go(),
               .is_cancelling = cluster.IsCancelling(),
               .orders = cluster.orders(),
-              .faults = MemberFaults::Of(cluster, node, cluster.orders()),
-              .may_refuse = cluster.WhoMayRefuse({})};
+              .faults = MemberFaults::Of(cluster, node, cluster.orders())};
   for (const auto& [id, waiting] : cluster.HeldBucketOrders()) {
     if (!cluster.Waits(waiting.order.id)) facts.deferred.push_back(waiting.order.id);
   }

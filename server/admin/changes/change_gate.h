@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +34,6 @@ class ChangeGate {
     std::vector<ring::LayoutChange> orders;
     std::vector<std::string> deferred = {};  // the ids of those that are not being voted on
     MemberFaults faults;
-    std::set<NodeId> may_refuse;
 
     friend bool operator==(const Facts&, const Facts&) = default;
   };

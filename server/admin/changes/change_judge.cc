@@ -168,7 +168,7 @@ std::optional<ring::BucketLosses> ChangeJudge::LossesWith(const ring::Layout& ne
   ring::LayoutHistory layouts = layouts_;
   if (!layouts.Add(next)) return std::nullopt;
   const auto lost = WithNewLosses(layouts, buckets_, LostBucketsOf(cluster_.settings()),
-                                  cluster_.common_format(), cluster_.missed_removals());
+                                  cluster_.missed_removals());
   return lost ? std::optional(lost->losses) : std::nullopt;
 }
 
@@ -272,9 +272,6 @@ std::string ChangeJudge::ObstacleToRemovals(std::span<const LayoutChange> change
   const std::string left_down = SayMachines(plan->layout, faults_.down);
   if (!HasMajorityIn(plan->layout))
     return left_down + " to come back, because no majority would be left";
-  if (const auto old = SayMachines(newest_, cluster_.WhoMayRefuse(changes)); !old.empty()) {
-    return old + " to run version 0.6 or be removed too, because 0.5 cannot follow a further loss";
-  }
   const auto may_be_up = [&](const LayoutChange& each) {
     return faults_.unconfirmed.contains(each.id);
   };

@@ -53,7 +53,6 @@ std::optional<WallTime> LossMarker::LastContactWith(std::string_view zone,
 
 std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
     WallTime now, const node::BucketTable& table, const cluster::Cluster& cluster) const {
-  if (cluster.common_format() < storage::kFormatOfSecondZones) return std::nullopt;
   const ring::LayoutHistory& layouts = *cluster.layouts();
   std::vector<insight::LostZone> notes = LostZonesOf(cluster.settings());
   bool has_news = false;
@@ -90,8 +89,8 @@ bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& 
   if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
-    const auto lost = WithNewLosses(*layouts, table, LostBucketsOf(settings),
-                                    cluster->common_format(), cluster->missed_removals());
+    const auto lost =
+        WithNewLosses(*layouts, table, LostBucketsOf(settings), cluster->missed_removals());
     missing_ = lost ? ChangeOfLostBuckets(settings, *lost) : NoteOfZones(now.wall, table, *cluster);
   }
   if (missing_) {

@@ -300,7 +300,6 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
                                             const insight::BucketRules& rules,
                                             const std::string& name,
                                             const insight::LostBuckets& recorded,
-                                            uint32_t common_format,
                                             const ring::MissedRemovals& missed) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
@@ -324,8 +323,7 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
     const auto has_lost_quorum = [&](const GroupInLayout& each) {
       const LostQuorum lost =
           QuorumLostIn(layouts, missed, *each.layout, buckets, *each.group, partition);
-      return lost.version > recorded.layout &&
-             (!lost.zone || common_format < storage::kFormatOfSecondZones);
+      return lost.version > recorded.layout && !lost.zone;
     };
     const bool is_new =
         is_gone ||
@@ -345,7 +343,6 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  uint32_t common_format,
                                                   const ring::MissedRemovals& missed) {
   if (!layouts.RemovesMembers()) return std::nullopt;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
@@ -357,7 +354,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   }
   // The empty name comes first, so an intact bucket is listed only as an exception from that.
   for (const std::string& name : names) {
-    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, common_format, missed);
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, missed);
     has_news |= grown.has_value();
     ring::BucketLoss loss = grown.value_or(recorded.Of(name));
     if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);

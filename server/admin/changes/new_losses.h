@@ -19,13 +19,11 @@ namespace eddy::server {
 // lost when all members that held it, in all regions, are removed or replaced before another member
 // has copied it. A region is lost when that happens to all its members with data. A partition
 // is outdated when it happens to enough members to have acknowledged a write by themselves, unless
-// they are all in one zone and could have done so only while that was cut off. That exception needs
-// a `common_format` in which every coordinator waits for a second zone. Where fallback nodes count,
-// so do the members whose removal a removed member has `missed`.
+// they are all in one zone and could have done so only while that was cut off. Where fallback nodes
+// count, so do the members whose removal a removed member has `missed`.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  uint32_t common_format = storage::kFormatVersion,
                                                   const ring::MissedRemovals& missed = {});
 
 // The zones to which that exception applies, each with the layout that removed the last of those

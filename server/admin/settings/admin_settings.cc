@@ -323,13 +323,7 @@ Status ReviewLostBuckets(const Settings& settings, SettingsOrder* order) {
   if (own != order->changes.end()) {
     const Json value = ValueOf(own->value.value_or(""));
     auto wanted = insight::LostBuckets::FromJson(value);
-    // The eddyctl of version 0.3 knows only lost regions, and must not reopen anything else.
-    if (wanted && !value.contains("partitions")) {
-      for (const auto& [bucket, loss] : recorded.losses) {
-        if (loss.region.empty()) wanted->losses[bucket] = loss;
-      }
-    }
-    // That of version 0.4 leaves out which partitions still have a replica.
+    // The nodes alone say which partitions still have a replica.
     if (wanted) {
       for (auto& [bucket, loss] : wanted->losses) {
         if (!loss.empty()) loss.outdated = recorded.Of(bucket).outdated;

@@ -24,7 +24,7 @@ static_assert(wire::kPreviousRelease.version == "0.6",
 // The words of a list are separated by spaces. NAME=VALUE allows a member with that value only.
 constexpr std::string_view kKnownBucketProperties =
     "n r w pr pw sloppy log log_databases ttl_ms reap_minutes siblings_max bytes_max closed "
-    "staleness regions home w_regions point_in_time gives_up_log holds_tables "
+    "staleness regions home w_regions point_in_time gives_up_log holds_tables metadata w_zones "
     "consistency=eventual consistency=linearizable conflict=siblings conflict=lww "
     "durability=sync durability=os durability=memory failover=any failover=vote "
     "eviction=allkeys-lru eviction=allkeys-lfu eviction=allkeys-random eviction=volatile-lru "
@@ -48,7 +48,8 @@ constexpr std::string_view kKnownRules =
     "admin|region.promote admin|repair.start admin|repair.status admin|requests.history "
     "admin|requests.show admin|settings.change admin|settings.show admin|siblings.page "
     "admin|slow.show admin|staleness.show admin|tasks.cancel admin|tasks.show admin|undo.save "
-    "admin|undo.show admin|upgrade.finish admin|upgrade.hold dynamodb|batchgetitem "
+    "admin|buckets.pace admin|cluster.links admin|cluster.trace admin|undo.show "
+    "admin|upgrade.finish admin|upgrade.hold dynamodb|batchgetitem "
     "dynamodb|batchwriteitem dynamodb|createtable dynamodb|deleteitem dynamodb|deletetable "
     "dynamodb|describecontinuousbackups dynamodb|describecontributorinsights "
     "dynamodb|describeendpoints dynamodb|describekinesisstreamingdestination "

@@ -155,7 +155,6 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
   // Those that accept only reads and deletes. Their logs take no messages either.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> closed_databases;
-  uint32_t common_format = 0;  // as in cluster::View
   RespBatchLimits batch_limits;
   bool sends_read_runs = false;  // off where a test follows single reads
   CountingLimit counting_limit;
@@ -196,7 +195,7 @@ class RespClients {
   StreamFailures stream_failures_;
   RespTimes times_;
   RespTurns turns_;
-  RespTracking tracking_{&clients_, &channels_, &common_format};
+  RespTracking tracking_{&clients_, &channels_};
   SubscriptionQueue subscriptions_{this};
   LeaderWatch leader_watch_{this};
   std::map<uint32_t, RespBatchLimits> cache_batch_limits_;

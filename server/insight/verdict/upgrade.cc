@@ -21,15 +21,7 @@ struct FormatFeature {
 
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
-    {20, "additions to collections while none of a key's primary replicas can be reached"},
     {21, "settings and ACL rules that the previous release does not know"},
-    {20, "batches of pipelined scripts in a cache"},
-    {20, "content types and metadata of values"},
-    {20, "waiting changes of members and buckets that survive restarts"},
-    {20, "the bucket property w_zones"},
-    {20, "ordered subscriptions, and invalidations for expired fields and undeclared keys"},
-    {20, "hints in linearizable buckets and tables, and hinted keys beyond hint_bytes_max"},
-    {20, "protection from old disks that hold deleted keys, and cheaper removal of tombstones"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {

@@ -170,8 +170,6 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"partition_steps_chosen",
      "Decisions that switched or released partitions, in a Paxos round that this node led."},
     {"layouts_chosen", "New layouts decided in a Paxos round that this node led."},
-    {"layouts_abandoned",
-     "Cancelled changes that this node ended without waiting for other members."},
     {"layouts_forced", "Layouts that an operator forced on this node without a majority."},
     {"layouts_refused",
      "Layouts from other nodes rejected because they contradict this node's layouts."},

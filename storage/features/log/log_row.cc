@@ -131,18 +131,6 @@ std::string_view ClearingsOfLogRow(std::string_view encoded) {
   return ReadLogSections(&reader, &row) ? row.clearings : std::string_view();
 }
 
-uint32_t FormatOfLogRow(std::string_view encoded) {
-  const Result<Voted> voted = DecodeVoted(encoded);
-  if (!voted || voted->record.empty()) return kFormatOfLogs;
-  ByteReader reader(OnlyValueIn(voted->record).value_or(""));
-  reader.Varint();
-  reader.Bytes();
-  if (!reader.rest().starts_with(kLogSectionsMark)) return kFormatOfLogs;
-  LogRow row;
-  const bool has_pages = ReadLogSections(&reader, &row) && row.pages.count > 0;
-  return has_pages ? kFormatOfLogPages : kFormatOfLogSections;
-}
-
 Result<std::map<std::string, std::string, std::less<>>> JoinChanges(const LogRow& row) {
   std::map<std::string, std::string, std::less<>> joined;
   for (const auto& [key, record] : row.changes) {

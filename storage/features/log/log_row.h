@@ -50,11 +50,11 @@ struct LogRow {
   std::string_view outcomes = {};  // storage/features/log/log_outcomes.h
   std::vector<Change> changes = {};
 
-  // The sections, which need kFormatOfLogSections.
+  // The sections.
   WallTime time = {};               // no later command runs at an earlier time
   std::string_view messages = {};   // node/features/log/messages/log_messages.h
   std::string_view clearings = {};  // storage/features/log/clearings.h
-  Pages pages = {};                 // need kFormatOfLogPages
+  Pages pages = {};
 };
 
 // The bucket and key of the row. They give it the hash slot and the replicas of the database.
@@ -68,8 +68,6 @@ std::string EncodeLogRow(const LogRow& row);
 [[nodiscard]] Result<LogRow> DecodeLogRow(std::string_view encoded);
 // LogRow::clearings, without decoding the changes. Empty if the row is malformed.
 std::string_view ClearingsOfLogRow(std::string_view encoded);
-// The oldest disk format that can hold this encoded row.
-uint32_t FormatOfLogRow(std::string_view encoded);
 // One encoded record for each key.
 [[nodiscard]] Result<std::map<std::string, std::string, std::less<>>> JoinChanges(
     const LogRow& row);

@@ -161,11 +161,6 @@ std::optional<WallTime> Outcomes::TrimTimeIn(std::string_view encoded) {
   return tables::Receipts::TrimTimeIn(ByteReader(encoded.substr(1)).Bytes());
 }
 
-bool Outcomes::NamesArchive(std::string_view encoded) {
-  return HasReceipts(encoded) &&
-         tables::Receipts::NamesArchive(ByteReader(encoded.substr(1)).Bytes());
-}
-
 void Outcomes::SetReceipts(std::string encoded) {
   receipts_ = std::move(encoded);
   if (!receipts_.empty() && !evicted_) evicted_ = WallTime();

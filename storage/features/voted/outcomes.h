@@ -77,8 +77,6 @@ class Outcomes {
   static bool HasReceipts(std::string_view encoded) { return encoded.starts_with(kThirdForm); }
   // tables::Receipts::TrimTimeIn, of an encoded list.
   static std::optional<WallTime> TrimTimeIn(std::string_view encoded);
-  // tables::Receipts::NamesArchive, of an encoded list.
-  static bool NamesArchive(std::string_view encoded);
 
   const std::string& receipts() const { return receipts_; }
   void SetReceipts(std::string encoded);

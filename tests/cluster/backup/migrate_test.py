@@ -387,7 +387,6 @@ class RiakTest(Importing):
                                       "too much": siblings(b"X-Riak-Meta-Notes: " + b"x" * 3000)}}
         url = self.serve()
         self.assertIn("metadata=true", self.import_from(url, "--into", "plain")["warnings"][0])
-        self.cluster.wait_for_format(20)
         self.assertEqual(self.node.ctl("bucket", "create", "described", "metadata=true").returncode, harness.OK)
         self.cluster.wait_for_settings()
         self.assertEqual(self.import_from(url, code=harness.PARTIAL)["stored"], 1)

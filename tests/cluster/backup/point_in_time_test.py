@@ -22,8 +22,6 @@ from s3_backup_case import S3BackupCase
 from tests.cluster.regions.regions_test import stores
 
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN", "")
-PROGRAMS_OF_0_4 = os.environ.get("EDDY_0_4_BIN", "")
-PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN", "")
 FAULTS = ("--enable-fault-injection",)
 PARTIAL = 7
 
@@ -229,7 +227,7 @@ class ProcedureTest(PastCase):
             running = [pool.submit(writer.run, stop) for writer in writers]
             try:
                 wait_until(lambda: all(writer.acknowledged for writer in writers), "the load")
-                nightly = self.back_up_without_a_pause(pool)
+                nightly = str(self.backup("create")["id"])
                 self.cluster.nodes[2].kill()
                 mark_moment()
             finally:
@@ -255,14 +253,6 @@ class ProcedureTest(PastCase):
             self.assertLessEqual(steps, writer.steps_by(moment + 1) + 1)
         self.backup("restore", "--backup", nightly, "--bucket", "redis:1", "--overwrite", "--yes")
         self.assertGreater(self.whole_transfers(bank), 0)
-
-    def back_up_without_a_pause(self, pool: concurrent.futures.Executor) -> str:
-        made = pool.submit(self.backup, "create")
-        wait_until(lambda: made.done() or self.node.admin("backup.pause")["paused"], "the backup")
-        self.assertTrue(made.done(), "transactions were paused")
-        with open(os.path.join(made.result()["path"], "backup.json"), encoding="utf-8") as manifest:
-            self.assertIn("history", json.load(manifest), "a backup with a pause has none")
-        return str(made.result()["id"])
 
     def whole_transfers(self, bank: RespClient) -> int:
         ann, bob = (int(bank.ask("GET", name)) for name in ("ann", "bob"))
@@ -390,18 +380,10 @@ class TwoClustersTest(PastCase):
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
 class PreviousReleaseTest(PastCase):
     def test_its_eddyctl_backs_up_nodes_with_a_history(self) -> None:
-        self.back_up_and_restore_with(OLD_PROGRAMS)
-
-    @unittest.skipUnless(PROGRAMS_OF_0_3, "EDDY_0_3_BIN does not name the programs of version 0.3")
-    def test_so_does_the_eddyctl_of_version_0_3(self) -> None:
-        self.back_up_and_restore_with(PROGRAMS_OF_0_3)
-
-    @unittest.skipUnless(PROGRAMS_OF_0_4, "EDDY_0_4_BIN does not name the programs of version 0.4")
-    def test_so_does_the_eddyctl_of_version_0_4(self) -> None:
-        self.back_up_and_restore_with(PROGRAMS_OF_0_4)
-
-    def back_up_and_restore_with(self, programs: str) -> None:
-        self.use(Cluster(3))
+        self.use(Cluster(3, start=False))
+        self.cluster.eddyd = os.path.join(OLD_PROGRAMS, "eddyd")
+        self.cluster.start()
+        self.restart_with(harness.EDDYD)
         self.create("default")
         mark_moment()
         self.ctl("put", "key", "old")
@@ -410,7 +392,7 @@ class PreviousReleaseTest(PastCase):
         logged.ask("SET", "key", "logged", "EX", 3600)
 
         def run_old(verb: str, *words: str) -> None:
-            done(subprocess.run([os.path.join(programs, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address, *words],
+            done(subprocess.run([os.path.join(OLD_PROGRAMS, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address, *words],
                                 capture_output=True, timeout=60))
 
         for verb in ("create", "verify", "list"):

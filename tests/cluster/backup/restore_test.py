@@ -151,6 +151,21 @@ class ReleasedVersionsTest(RestoreCase):
             self.restore_golden("8c54374", cluster.nodes[0])
             self.assert_all(cluster.nodes[0])
 
+    def test_9238792a(self):
+        with Cluster(1) as cluster:
+            self.restore_golden("9238792a", cluster.nodes[0])
+            self.assert_all(cluster.nodes[0])
+
+    def test_checkpoints_that_were_masked_for_an_older_eddyctl(self):
+        for name in ("masked", "masked-2"):
+            with self.subTest(name), Cluster(1) as cluster:
+                with tarfile.open(os.path.join(GOLDEN, name + ".tar.xz")) as archive:
+                    archive.extractall(os.path.join(self.folder, name))
+                [node] = cluster.nodes
+                self.restore(node, source=os.path.join(self.folder, name, "n1"))
+                self.assertEqual(self.buckets(node.ctl("bucket", "list", "--json")), {"pages": {"metadata": True}})
+                self.assertEqual(json.loads(done(node.ctl("get", "--bucket", "pages", "key", "--json")))["metadata"], {"owner": "ann"})
+
 
 class SettingsTest(RestoreCase):
     def test_configured_defaults_many_users_and_the_largest_library(self):

@@ -36,7 +36,6 @@ class BlindAdditionsTest(unittest.TestCase):
         cluster = self.enterContext(harness.Cluster(nodes=5, flags=["--enable-fault-injection"]))
         self.small, self.large = cluster.nodes[:2], cluster.nodes[2:]
         self.tag = next(f"{{{tag}}}" for tag in range(500) if self.is_on_the_large_side(f"{{{tag}}}"))
-        cluster.wait_for_format(20)
         self.fill_carts()
         # In place of a slow replica, a node of the smaller side may have taken a value.
         self.assertEqual(self.large[0].ctl("hints", "wait").returncode, harness.OK)

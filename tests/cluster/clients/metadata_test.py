@@ -38,7 +38,6 @@ def setUpModule():
     # Four nodes, so that each forwards some keys.
     cluster = unittest.enterModuleContext(harness.Cluster(4))
     n1, n2 = cluster.nodes[:2]
-    cluster.wait_for_format(20)
     create("pages")
     for bucket, (properties, _) in BUCKETS.items():
         create(bucket, *properties)
@@ -191,7 +190,6 @@ class RegionsTest(unittest.TestCase):
         eu, us = regions.nodes
         eu.region, us.region = "eu", "us"
         regions.start()
-        regions.wait_for_format(20)
         self.assertEqual(eu.ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
         regions.wait_for_settings()
         self.assertEqual(ask(eu, "PUT", "pages/k", "v", PAGE).status, 204)

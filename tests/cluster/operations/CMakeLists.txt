@@ -37,6 +37,7 @@ eddy_python_test(start_stop_test SCRIPT start_stop_test.py COST 10)
 eddy_python_test(status_test SCRIPT status_test.py COST 10)
 eddy_python_test(trace_test SCRIPT trace_test.py COST 10)
 eddy_python_test(tunnel_test SCRIPT tunnel_test.py COST 20)
+eddy_python_test(stopped_moves_test SCRIPT stopped_moves_test.py COST 20)
 eddy_python_test(upgrade_hold_test SCRIPT upgrade_hold_test.py)
 eddy_python_test(upgrade_test SCRIPT upgrade_test.py TIMEOUT 600 COST 25 QUICK)
 

@@ -349,7 +349,6 @@ class FullReplicasTest(unittest.TestCase):
 
     def test_the_tools_name_a_full_disk_that_a_handover_waits_for(self):
         n1, _, n3 = self.start(EDDY_PARTITIONS="16")
-        self.cluster.wait_for_format(20)
         fill(n3)
         n1.put_new({f"key{number}": "value" for number in range(100)})
         n4 = self.cluster.add()

@@ -76,7 +76,6 @@ class IncidentTest(unittest.TestCase):
             self.assertIn("it was withdrawn", waited.result())
 
     def test_a_waiting_order_survives_the_restart_of_all_nodes(self):
-        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.assertIn("Accepted, but not begun", self.ctl("cluster leave n2 --yes"))
         for node in (self.n1, self.n2):
@@ -87,7 +86,6 @@ class IncidentTest(unittest.TestCase):
         self.assertIn("n2 leaves", self.ctl("history"))
 
     def test_a_waiting_order_survives_the_loss_of_its_node(self):
-        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.ctl("bucket set redis n=2 --yes")
         wait_until(lambda: self.shown("orders", self.n2), "n2 to hear of it")
@@ -99,7 +97,6 @@ class IncidentTest(unittest.TestCase):
         self.assertRegex(self.ctl("history", self.n2), r'bucket/redis \{[^}]*"n":2')
 
     def test_a_waiting_change_of_n_survives_other_properties_or_fails_aloud(self):
-        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         self.ctl("bucket set redis n=2 --yes")
         self.assertNotIn("withdraws", self.ctl("bucket set redis siblings_max=20 --yes", self.n2))
@@ -134,7 +131,6 @@ class IncidentTest(unittest.TestCase):
             self.assertEqual(subscriber.file.read(), b"")
 
     def test_a_change_that_moves_no_replica_ends_beside_a_dead_member(self):
-        self.cluster.wait_for_format(20)
         self.kill(self.n3)
         for line in ("cluster set-weight n2 300", "bucket set redis n=4"):
             self.ctl(line + " --yes --wait")
@@ -190,7 +186,6 @@ class DeadMemberTest(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
         self.n1, _, _, self.n4 = self.cluster.nodes
-        self.cluster.wait_for_format(20)
         self.n1.put_new({f"key{number}": "value" for number in range(20)})
         self.n4.kill()
         wait_until(lambda: [each["reachable"] for each in self.shown("members")].count(False) == 1, "n1 to miss n4")
@@ -248,7 +243,6 @@ class SecondZoneTest(unittest.TestCase):
     def test_a_node_leaves_only_when_its_records_are_in_two_zones(self):
         cluster = self.enterContext(harness.Cluster(4, environment={"EDDY_PARTITIONS": "16"}))
         self.n1, n2, n3, _ = cluster.nodes
-        cluster.wait_for_format(20)
         self.ctl("cluster set-zone n4 z1 --yes --wait")
         self.n1.put_new({f"key{number}": "value" for number in range(20)})
         n3.kill()

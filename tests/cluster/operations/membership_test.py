@@ -368,7 +368,6 @@ class MembershipTest(unittest.TestCase):
 
     def test_a_wait_treats_a_member_that_is_cut_off_like_one_that_is_down(self):
         with Cluster(3, flags=("--enable-fault-injection",)) as cluster:
-            cluster.wait_for_format(20)
             n1, n2, _ = cluster.nodes
             n1.admin("fault.set", rules=[{"peer": f"{node.address}:{harness.PEER}", "drop": True} for node in cluster.nodes[1:]])
             self.order(n2, "set-weight", "n3", "120")
@@ -377,7 +376,6 @@ class MembershipTest(unittest.TestCase):
     def test_a_wait_names_the_full_disk_that_holds_it_up(self):
         with Cluster(4, flags=("--enable-fault-injection",), environment={"EDDY_BACKGROUND_BYTES_PER_SECOND": "64KiB"}) as cluster:
             n1, n2 = cluster.nodes[:2]
-            cluster.wait_for_format(20)
             with n1.resp() as client:
                 for number in range(300):
                     client.ask("EDDY.PUT", "large", number, "v" * 10_000)

@@ -96,7 +96,6 @@ class RepairTest(unittest.TestCase):
     def test_a_log_keeps_hints_then_keys_and_then_says_that_it_drops_them(self):
         settings = {"EDDY_BACKGROUND_HINT_BYTES_MAX": "1MiB", "EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}
         with harness.Cluster(3, ("--standalone-port", str(harness.STANDALONE)), environment=settings) as cluster:
-            cluster.wait_for_format(20)
             with cluster.nodes[0].resp(harness.STANDALONE) as client:
                 client.ask("SET", "first", "v")
                 address = client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0].decode()
@@ -267,7 +266,6 @@ class RepairTest(unittest.TestCase):
 
     def test_a_large_drop_is_a_task_that_obeys_the_background_rate(self):
         with harness.Cluster(1) as cluster:
-            cluster.wait_for_format(20)
             (node,) = cluster.nodes
             keys = 1001  # two pages; at the lowest rate, the second one has to wait for a minute
             with node.resp() as client:

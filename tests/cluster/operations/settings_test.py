@@ -163,7 +163,6 @@ class SettingsTest(unittest.TestCase):
             harness.wait_until(lambda: [node.admin("cluster.transfers")["bytes_per_second"] for node in self.cluster.nodes]
                                == [each << 20 for each in mebibytes], f"rates of {mebibytes} MiB")
 
-        self.cluster.wait_for_format(20)
         self.assertIn("128MiB", self.ask(self.n1, "settings", "set", f"{name}=fast", code=USAGE))
         self.assertIn("within 64KiB to 1TiB", self.ask(self.n1, "settings", "set", f"{name}=0", code=USAGE))
         self.assertEqual(json.loads(self.ask(self.n1, "settings", "set", f"{name}=", "--json")), {name: None, "version": 0})

@@ -9,8 +9,8 @@ import unittest
 import harness
 from harness import OK, Cluster, wait_until
 
-OLD_DATA = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden", "1ba0e97")
-OLD_FORMAT = 19
+OLD_DATA = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden", "9238792a")
+OLD_FORMAT = 20
 
 
 class UpgradeHoldTest(unittest.TestCase):
@@ -41,17 +41,16 @@ class UpgradeHoldTest(unittest.TestCase):
         self.assert_refused("finish", b"n2 is unreachable")
         self.n2.restart()
         self.cluster.add().restart()
-        self.assertEqual([self.format_after_stop(node) <= OLD_FORMAT for node in self.cluster.nodes], [True] * 3)
+        self.assertEqual([self.format_after_stop(node) for node in self.cluster.nodes], [OLD_FORMAT] * 3)
 
         self.cluster.start()
         self.assertEqual(self.n1.ctl("wait", "--safe-to-stop", "n2").returncode, OK)
         for command in ("status", "doctor", "history"):
-            self.assertIn(b"held at format 19", b" ".join(self.n2.ctl(command).stdout.split()), command)
+            self.assertIn(b"held at format 20", b" ".join(self.n2.ctl(command).stdout.split()), command)
         shown = self.upgrade(self.n2, "status")
         self.assertTrue(shown["can_roll_back"] and shown["waiting_features"], shown)
         self.assertIn(f"\n  - {shown['waiting_features'][0]}\n", self.n2.ctl("upgrade", "status").stdout.decode())
         self.assertEqual(shown["members_without_hold"], [])
-        self.assertIn(b"does not know 'metadata=true'", self.n1.ctl("bucket", "create", "images", "metadata=true").stderr)
         self.assert_refused("finish", b"--yes")
         shown = self.upgrade(self.n2, "finish", "--yes")
         self.assertFalse(shown["can_roll_back"] or shown["waiting_features"], shown)
@@ -72,36 +71,13 @@ class UpgradeHoldTest(unittest.TestCase):
         self.n2.restart()
         self.assertEqual(self.n2.counter("now_upgrade_held"), 0)
 
-    def test_a_restore_leaves_out_metadata_until_the_finish(self):
-        backups = os.path.join(self.cluster.folder, "backups")
-        with Cluster(1) as source:
-            for words in (("bucket", "create", "pages", "metadata=true"), ("put", "--bucket", "pages", "plain", "v"),
-                          ("put", "--bucket", "pages", "described", "v", "--meta", "owner=ann"),
-                          ("bucket", "set", "pages", "metadata="), ("backup", "create", backups)):
-                self.assertEqual(source.nodes[0].ctl(*words).returncode, OK, words)
+    def test_the_eddyctl_of_the_previous_release_gets_checkpoints_until_the_finish(self):
         self.cluster.environment = {"EDDY_HOLD_UPGRADE": "true"}
         self.cluster.start()
-        ended = self.n1.ctl("backup", "restore", backups, "--bucket", "pages", "--yes")
-        self.assertEqual(ended.returncode, harness.PARTIAL, ended)
-        self.assertIn(b"version 0.5 cannot read", b" ".join((ended.stdout + ended.stderr).split()))
-        self.assertEqual([self.n2.get(key, "--bucket", "pages") for key in ("plain", "described")], ["v", None])
+        self.assertTrue(self.n1.admin("backup.begin", id="held", format=OLD_FORMAT)["files"])
         self.upgrade(self.n1, "finish", "--yes")
-        ended = self.n1.ctl("backup", "restore", backups, "--bucket", "pages", "--yes")
-        self.assertEqual((ended.returncode, self.n2.get("described", "--bucket", "pages")), (OK, "v"), ended)
-
-    def test_a_loss_brings_no_new_property_of_a_file_into_the_settings(self):
-        # This cluster has no settings yet, and a third member that is dead.
-        shutil.rmtree(self.n1.directory)
-        shutil.copytree(os.path.join(OLD_DATA, "..", "dad90c4", "n1"), self.n1.directory)
-        config = os.path.join(self.cluster.folder, "eddy.toml")
-        with open(config, "w", encoding="utf-8") as file:
-            file.write("hold_upgrade = true\n[bucket.shop]\nw_zones = 1\nmetadata = true\nsiblings_max = 50\n")
-        self.n1.start("--config", config)
-        wait_until(lambda: b"held" in self.n1.ctl("upgrade", "status").stdout, "n1 to answer")
-        ended = self.n1.ctl("cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait")
-        self.assertEqual(ended.returncode, OK, ended)
-        self.assertEqual(self.n1.admin("settings.show")["values"]["bucket/shop"]["value"], {"siblings_max": 50})
-        self.assertIn("shop", str(self.n1.admin("config.show")["not_obeyed"]))
+        with self.assertRaisesRegex(harness.local_cluster.ClusterError, "install the eddyctl of the cluster's version"):
+            self.n1.admin("backup.begin", id="finished", format=OLD_FORMAT, supersede=True)
 
     def test_the_setting_does_not_hold_a_new_cluster(self):
         with Cluster(3, environment={"EDDY_HOLD_UPGRADE": "true"}) as cluster:

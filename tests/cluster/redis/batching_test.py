@@ -31,7 +31,6 @@ class BatchingCase(unittest.TestCase):
     def setUpClass(cls):
         flags = (*FLAGS, "--memory-limit", f"{MEMORY_LIMIT >> 20}MiB")
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=flags, environment=BOOTSTRAP))
-        cls.cluster.wait_for_format(20)
 
     def connect(self, database, node=0):
         return self.enterContext(redis.Redis(self.cluster.nodes[node].address, STANDALONE, database, socket_timeout=SECONDS))

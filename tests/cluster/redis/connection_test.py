@@ -14,7 +14,6 @@ class ConnectionCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment=BOOTSTRAP))
-        cls.cluster.wait_for_format(20)
         cls.leader = leader_of(cls.cluster, "redis:0")
         cls.near, cls.far = (node for node in cls.cluster.nodes if node is not cls.leader)
 

@@ -44,7 +44,6 @@ class TrackingTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cluster = cls.enterClassContext(Cluster(4, flags=("--memory-limit", "128MiB")))
-        cluster.wait_for_format(20)
         cls.nodes = cluster.nodes
 
     def setUp(self):

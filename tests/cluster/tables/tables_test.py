@@ -505,11 +505,10 @@ class ConflictTest(TablesCase):
         harness.wait_until(is_listed, "a sample of the item")
         self.assertGreater(self.metric('eddy_bucket_requests_total{bucket="table %s",outcome="ok"}' % name), 0)
 
-    def test_transactions_that_have_read_the_same_versions_all_commit(self):
+    def test_concurrent_transactions_on_the_same_items_all_commit(self):
         name = self.table("id")
         transactions = [[{"Update": self.addition(name, id)} for id in ids] for ids in ("ab", "ba") * 4]
-        # When the pause ends they begin at the same moment, and name their items in both orders.
-        self.node.admin("backup.pause", ms=1000)
+        # They run at the same time, and name their items in both orders.
         with ThreadPoolExecutor(8) as threads:
             self.assertEqual(list(threads.map(self.transact, transactions)), [(200, {})] * 8)
         self.assertEqual([self.get(name, id=id)["n"] for id in "ab"], [8, 8])

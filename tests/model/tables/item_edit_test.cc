@@ -282,7 +282,6 @@ TEST_F(ItemEditTest, OverwrittenImagesMoveToArchivesBeforeTheyLeaveTheItem) {
       reply = Run(command);
     }
     EXPECT_LT(row_.size(), 101'000U);
-    EXPECT_EQ(storage::FormatNeeded(row_), archives.empty() ? 16U : 17U);
     writes.emplace_back(command, reply.result.attributes);
   }
   EXPECT_EQ(archives.size(), 6U);
@@ -333,7 +332,6 @@ TEST_F(ItemEditTest, ARemovedAttributeLeavesWithTheReceiptThatReturnedIt) {
 TEST_F(ItemEditTest, AnInvocationFromBeforeAnUpgradeTakesEffectOnce) {
   writes_receipts_ = false;
   Run(Increment(1));
-  EXPECT_LT(storage::FormatNeeded(row_), 16U);
   writes_receipts_ = true;
   Run(Increment(2));
   EXPECT_EQ(Run(Increment(1, 2)).result.attributes, Encoded("{n:1}"));

@@ -198,19 +198,6 @@ TEST_F(NarrowedLargePartition, MoreDifferencesThanTheFilterCanNameAreFoundInWhol
   EXPECT_EQ(Counter("syncs_unnarrowed"), 1U);
 }
 
-TEST_F(NarrowedLargePartition, APeerThatOffersNoFilterIsNotAskedForOne) {
-  Load();
-  Write(&there_, 0, 2);
-  edit_reply_ = [](wire::TreeReply* reply) {
-    EXPECT_LE(reply->hashes.size(), storage::HashTree::kFan);
-    reply->subtrees = 0;
-    reply->offers_filter = false;
-  };
-  Repair();
-  ExpectRepaired(1);
-  EXPECT_EQ(Counter("syncs_unnarrowed"), 1U);
-}
-
 class ThrottledLargePartition : public LargePartition {
  protected:
   static constexpr uint64_t kRate = 1'000'000;

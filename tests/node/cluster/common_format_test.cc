@@ -34,7 +34,6 @@ TEST_F(CommonFormatTest, RisesWithTheLastMemberAndKeepsOldProgramsOut) {
   EXPECT_EQ(storage::FormatOf(&bench_.engine()), kOld);
   Hear(3, {.disk_format = kNew});
   EXPECT_EQ(storage::FormatOf(&bench_.engine()), kNew);
-  EXPECT_EQ(storage::FormatOfRows(&bench_.engine()), storage::kFormatFounded);
   EXPECT_FALSE(Hold());
   Hear(3, {.disk_format = kOld, .common_format = kOld});
   EXPECT_EQ(format(), kNew);

@@ -209,21 +209,6 @@ TEST_F(MemberTest, ASecondReplacementTakesThePlaceOfOneThatHasDied) {
   EXPECT_EQ(bench_.cluster().orders().size(), 1U);
 }
 
-TEST_F(MemberTest, AFifthLayoutWaitsUntilAllThatStayCanReadIt) {
-  for (uint64_t k = 4; k <= 6; ++k) {
-    HearOf({.kind = LayoutChange::Kind::kReplace,
-            .id = Bench::Peer(k - 1),
-            .member = NumberedMember(k)});
-  }
-  const LayoutChange lost{.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(6), .member = {}};
-  EXPECT_EQ(bench_.cluster().Force(bench_.now(), {&lost, 1}).error().code, Code::kUnavailable);
-  bench_.Receive(Bench::Peer(2), wire::LayoutNews{.history = NewsOf(layouts()),
-                                                  .disk_format = storage::kFormatOfManyLayouts});
-  ASSERT_LT(bench_.cluster().common_format(), storage::kFormatOfManyLayouts);
-  ASSERT_TRUE(bench_.cluster().Force(bench_.now(), {&lost, 1}));
-  EXPECT_EQ(layouts().live().size(), 5U);
-}
-
 TEST(OrderBook, AClosedOrderNeverOpensAgainEvenWhenItsIdIsForgotten) {
   const auto leave = [](uint64_t k) {
     return cluster::AcceptedOrder{

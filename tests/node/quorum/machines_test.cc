@@ -140,17 +140,13 @@ TEST(Machines, OneMachineByItselfCountsItsCores) {
   EXPECT_FALSE(bench.Reply(ticket)->error.has_value());
 }
 
-TEST(Machines, AVoteNeedsBothMajoritiesUntilAllMembersCountMachines) {
+TEST(Machines, AVoteNeedsAMajorityOfTheMachines) {
   const ring::Layout layout = LayoutOfCores({"a", "a.core2", "a.core3", "b", "c"});
   const std::set<NodeId> large{Bench::Peer(1), Bench::Peer(2), Bench::Peer(3)};
   const std::set<NodeId> small{Bench::Peer(4), Bench::Peer(5)};
-  const cluster::Decided mixed{.newest = layout};
-  EXPECT_FALSE(mixed.IsQuorum(large));
-  EXPECT_FALSE(mixed.IsQuorum(small));
-  EXPECT_TRUE(mixed.IsQuorum({Bench::Peer(1), Bench::Peer(4), Bench::Peer(5)}));
-  const cluster::Decided upgraded{.newest = layout, .all_count_machines = true};
-  EXPECT_FALSE(upgraded.IsQuorum(large));
-  EXPECT_TRUE(upgraded.IsQuorum(small));
+  const cluster::Decided decided{.newest = layout};
+  EXPECT_FALSE(decided.IsQuorum(large));
+  EXPECT_TRUE(decided.IsQuorum(small));
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ class ClusterAnswersTest : public ::testing::Test {
       MemberAnswers said{.member = member, .asked = {}, .answered = {}, .said = {}};
       for (const wire::AdminRequest& question : asked->questions) {
         if (member.name == "n2") {
-          said.said.emplace_back(Fail(Code::kUnsupported, "it is older"));
+          said.said.emplace_back(Fail(Code::kUnavailable, "no connection"));
         } else if (question.call == kStatusQuestion) {
           said.said.emplace_back(StatusAnswer({}, status_));
         } else {
@@ -54,13 +54,10 @@ class ClusterAnswersTest : public ::testing::Test {
   wire::NodeStatus status_;
 };
 
-TEST_F(ClusterAnswersTest, AMemberOfAnOlderVersionIsAsItIsSeenFromHere) {
+TEST_F(ClusterAnswersTest, AMemberThatDoesNotAnswerIsUnreachable) {
   const auto node = Answer().at("nodes").at(1);
   EXPECT_EQ(node.at("name"), "n2");
-  EXPECT_EQ(node.at("ready"), true);
-  EXPECT_EQ(node.at("software"), "an older version");
-  for (wire::MemberStatus& member : status_.members) member.reachable = member.name == "n1";
-  EXPECT_EQ(Answer().at("nodes").at(1).at("state"), "unreachable");
+  EXPECT_EQ(node.at("state"), "unreachable");
 }
 
 TEST(ClusterAnswers, ANodeAsksOthersNothingThatChangesThem) {

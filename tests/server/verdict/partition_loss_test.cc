@@ -147,8 +147,6 @@ TEST(PartitionLoss, OneZoneGetsANoteAndTwoGetAMark) {
   node::BucketTable table;
   EXPECT_THAT(ZonesWithLostQuorum(without_first(1), table), testing::IsEmpty());
   EXPECT_FALSE(WithNewLosses(without_first(2), table, {}));
-  EXPECT_TRUE(WithNewLosses(without_first(2), table, {}, storage::kFormatOfSecondZones - 1))
-      << "a coordinator of version 0.5 waits for no second zone";
   EXPECT_THAT(ZonesWithLostQuorum(without_first(2), table),
               testing::ElementsAre(testing::Pair("z0", 2)));
   EXPECT_TRUE(WithNewLosses(without_first(3), table, {}).value().Contains("carts"));
@@ -221,12 +219,12 @@ TEST(PartitionLoss, AMemberThatWasDownDuringARemovalMayHaveHadTheOtherCopy) {
     const auto is_not_n5 = [&](NodeId id) { return id != members[4].id; };
     remove_last(&history);
     missed.Follow(history, is_not_n5);
-    EXPECT_FALSE(WithNewLosses(history, table, {}, storage::kFormatVersion, missed));
+    EXPECT_FALSE(WithNewLosses(history, table, {}, missed));
     history = ring::LayoutHistory(history.newest());
     missed.Follow(history, [&](NodeId id) { return comes_back || is_not_n5(id); });
     remove_last(&history);
     missed.Follow(history, is_not_n5);
-    return WithNewLosses(history, table, {}, storage::kFormatVersion, missed);
+    return WithNewLosses(history, table, {}, missed);
   };
   EXPECT_FALSE(losses(true));
   const auto lost = losses(false);

@@ -169,7 +169,8 @@ void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::Sto
   if (std::get<storage::ScanVerb>(scan.action).bucket != flushed) return;
   if (bug == PlantedBug::kSweepMissesRecords) {
     // Only the sweep of a flush begins at the empty key.
-    if (storage::DecodeKey(scan.key) && storage::IsKeyEmpty(scan.key)) page->rows.clear();
+    const auto from = storage::DecodeKey(scan.key);
+    if (from && from->key.empty()) page->rows.clear();
     return;
   }
   for (storage::ScannedRow& row : page->rows) {

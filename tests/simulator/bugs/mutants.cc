@@ -71,7 +71,6 @@ bool MayExpose(PlantedBug bug, uint64_t seed) {
   if (bug == PlantedBug::kAbsentIsBlind || bug == PlantedBug::kDeleteUnnoticed) {
     return DrawPlan(options).claims;
   }
-  if (bug == PlantedBug::kPauseIgnored) return DrawPlan(options).backups;
   if (bug >= PlantedBug::kEvictedReturns && bug <= PlantedBug::kCountsExpired) {
     const Plan plan = DrawPlan(options);
     return plan.redis && plan.redis->cache;

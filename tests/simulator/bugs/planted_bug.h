@@ -101,7 +101,6 @@ enum class PlantedBug : uint16_t {
   kHolderHidden,   // a read is not told who holds a key while a round is promised and not voted in
   kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
   kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
-  kPauseIgnored,     // a node says that it pauses transactions for a backup, and runs them
   kBatchSplit,       // a store accepts or refuses each record of a batch by itself
   kPopUnreported,    // a blocking pop takes an element and answers that its time is over
   kGroupRepeats,  // a program gets the reply of an equal one before it in its group, and is not run
@@ -405,7 +404,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "holder-hidden",
                         "absent-is-blind",
                         "delete-unnoticed",
-                        "pause-ignored",
                         "batch-split",
                         "pop-unreported",
                         "group-repeats",

@@ -154,7 +154,6 @@ bool SimNode::Start() {
   turns_.emplace(this, std::move(store));
   if (undo_) undo_->Start(&*turns_, ProcessNow().wall);
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
-  turns_->UseFormat(cluster_->View().common_format);
   node::NodeOptions options = setting_.plan->node;
   options.row_reply_bytes_max = SimSubscriber::kRowReplyBytesMax;
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
@@ -455,15 +454,6 @@ void SimNode::ReachTick(uint64_t least) {
 
 uint64_t SimNode::history_tick() const { return undo_ ? undo_->tick() : 0; }
 
-void SimNode::PauseTransactions(Duration length) {
-  if (setting_.bug != PlantedBug::kPauseIgnored) node_->PauseTransactions(ProcessNow(), length);
-}
-
-node::PauseState SimNode::pause_state() const {
-  if (setting_.bug == PlantedBug::kPauseIgnored) return {.paused = true};
-  return node_->pause_state(ProcessNow());
-}
-
 void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   CHECK(running() && !stopping_);
   // The reply still names the request, but no two attempts are alike.
@@ -634,8 +624,6 @@ void SimNode::TakeView() {
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
-  turns_->UseFormat(news.view.common_format);
-  if (server_) server_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }

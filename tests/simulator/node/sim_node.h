@@ -195,8 +195,6 @@ class SimNode {
   void ReachTick(uint64_t least);
   uint64_t history_tick() const;
   SimUndo& undo() { return *undo_; }
-  void PauseTransactions(Duration length);
-  node::PauseState pause_state() const;
   node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
   node::LinkVerdict JudgeLink(const node::LinkUse& use) {
     return node_->JudgeLink(ProcessNow().monotonic, use);

@@ -33,7 +33,7 @@ void SimAdmin::Tick(Now now) {
   }
   if (bug_ != PlantedBug::kCancelKeepsLayout) gate_.EndCancelledChange(now, node_, &cluster_);
   if (bug_ == PlantedBug::kFourLayoutsOnly && cluster_.layouts() != nullptr &&
-      cluster_.layouts()->live().size() >= ring::LayoutHistory::kLiveMaxOfFormat19) {
+      cluster_.layouts()->live().size() >= 4) {
     return cluster_.Permit(now, {});
   }
   const auto& orders = cluster_.orders();

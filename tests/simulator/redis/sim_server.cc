@@ -95,7 +95,6 @@ SimServer::SimServer(Setting setting, Random random)
   clients_.sends_read_runs = setting_.plan->seed % 3 != 0;
   // So that short pipelines take several batches, some of which stop early.
   if (setting_.plan->seed % 4 != 0) clients_.batch_limits = {.parts_max = 3, .reply_bytes_max = 11};
-  clients_.batch_limits.may_reserve = true;
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);

@@ -74,7 +74,6 @@ class SimServer final : public server::Front, server::ChangeHost {
   void PeerUp(NodeId peer);
   void PeerDown(NodeId peer);
   void ReceiveNotice(NodeId from, const wire::Publication& notice);
-  void UseFormat(uint32_t common_format) { clients_.common_format = common_format; }
   const server::RespClients& clients() const { return clients_; }
   node::ProgramOutput RunProgram(const node::ProgramInput& input);
   server::ChangeHub& change_hub() { return change_hub_; }

@@ -58,7 +58,7 @@ static void DrawTables(const PlanOptions& options, Plan* plan) {
     plan->faults.every[static_cast<size_t>(Fault::kWipe)].reset();
   }
   plan->limp = Limp::kNone;
-  plan->edits = plan->claims = plan->sessions = plan->transactions = plan->backups = false;
+  plan->edits = plan->claims = plan->sessions = plan->transactions = false;
   plan->redis.reset();
   if (options.seed % 2 == 0) return;
   tables.stores_stall = tables.requests_fail = allows(Fault::kSlowDisk);

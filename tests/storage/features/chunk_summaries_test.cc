@@ -95,20 +95,8 @@ TEST_F(ChunkSummariesTest, FollowTheirChunksThroughJoinsRemovalsAndCrashes) {
   }
 }
 
-TEST_F(ChunkSummariesTest, RaiseTheFormatOnlyWithTheFirstChunkAfterTheUpgrade) {
-  EXPECT_FALSE(Begin());
-  Execute(1, MakePut("v"));
-  Settle();
-  EXPECT_EQ(FormatOf(&engine_), kFormatFounded);
-  AddMember(1);
-  Settle();
-  EXPECT_EQ(FormatOf(&engine_), kFormatOfSummaries);
-  ExpectRightSummaries();
-}
-
 TEST_F(ChunkSummariesTest, AreNotSearchedForInADirectoryThatNeverHadAChunk) {
   EXPECT_FALSE(Begin());
-  Execute(1, PutMetaVerb{.value = "v", .format = kFormatOfLogs}, Durability::kSync, "row");
   Settle();
   Crash(0);
   AddMember(1);
@@ -117,27 +105,14 @@ TEST_F(ChunkSummariesTest, AreNotSearchedForInADirectoryThatNeverHadAChunk) {
   ExpectRightSummaries();
 }
 
-TEST_F(ChunkSummariesTest, KeepTheirFormatWhenItsRowCannotBeRead) {
-  Begin();
-  AddMember(1);
-  Settle();
-  const Error bad_disk{Code::kIo, "bad disk"};
-  for (uint64_t read = 1; read <= 3; ++read) {
-    // After a failed write, as after a restart, the store has to read the format again.
-    engine_.FailCall(MemoryEngine::Call::kWrite, 1, bad_disk);
-    Execute(1, MakePut("v"));
-    Settle();
-    engine_.FailCall(MemoryEngine::Call::kGet, read, bad_disk);
-    AddMember(1);
-    Settle();
-    EXPECT_GE(FormatOf(&engine_).value_or(kFormatVersion), kFormatOfSummaries) << read;
-  }
-}
-
 TEST_F(ChunkSummariesTest, AreBuiltForOlderChunksAndNotUsedBefore) {
   for (uint64_t chunk = 0; chunk < 8; ++chunk) AddMember(chunk);
   Settle();
-  EXPECT_EQ(FormatOf(&engine_), kFormatOfChunks);
+  WriteBatch as_before = {{Space::kMeta, std::string(kSummariesRow), std::nullopt}};
+  for (uint64_t chunk = 0; chunk < 8; ++chunk) {
+    as_before.push_back({Space::kData, KeyOfSummary(ChunkKey(chunk)), std::nullopt});
+  }
+  ASSERT_TRUE(engine_.Write(as_before, Logging::kLogged).has_value());
   EXPECT_TRUE(Begin());
   AddMember(1);
   Settle();
@@ -151,7 +126,6 @@ TEST_F(ChunkSummariesTest, AreBuiltForOlderChunksAndNotUsedBefore) {
 }
 
 TEST_F(ChunkSummariesTest, AreBuiltAgainAfterRowsWereLost) {
-  Begin();
   for (uint64_t chunk = 0; chunk < 8; ++chunk) AddMember(chunk);
   Settle();
   const WriteBatch salvage = {{Space::kData, ChunkKey(1), std::nullopt},
@@ -166,14 +140,12 @@ TEST_F(ChunkSummariesTest, AreBuiltAgainAfterRowsWereLost) {
 }
 
 TEST_F(ChunkSummariesTest, AreNoRecordsForOtherScans) {
-  Begin();
   AddMember(1);
   Settle();
   EXPECT_EQ(Execute(1, ScanVerb{.end = {}}, Durability::kSync, "").front().rows.size(), 1U);
 }
 
 TEST_F(ChunkSummariesTest, ACorruptOneNamesItsChunkAndSaysNothingOfIt) {
-  Begin();
   AddMember(1);
   Settle();
   ASSERT_TRUE(engine_.Rot(Space::kData, KeyOfSummary(ChunkKey(1)), 3));

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
@@ -34,13 +35,7 @@ class SubtreesTest : public testing::TestWithParam<unsigned> {
     trees_.Change(EncodeKey({token, "b", "k"}), {}, Digest{token, 1});
     return token;
   }
-  void StopInFormat(uint32_t format) {
-    std::string row;
-    AppendU32(&row, format);
-    SealRow("format", &row);
-    ASSERT_TRUE(engine_.Write({{Space::kMeta, "format", row}}, Logging::kLogged));
-    ASSERT_TRUE(KeepTrees(&engine_, trees_));
-  }
+  void Stop() { ASSERT_TRUE(KeepTrees(&engine_, trees_)); }
 
   const uint32_t partition_ = uint32_t{kSlot} >> (14 - GetParam());
   Random random_{1};
@@ -62,16 +57,20 @@ TEST_P(SubtreesTest, EachLeafIsTheXorOfItsFinerLeaves) {
 }
 
 TEST_P(SubtreesTest, AreRestoredAfterACleanStop) {
-  StopInFormat(kFormatOfSubtrees);
+  Stop();
   TreeKeeper restarted = MakeKeeper();
   EXPECT_EQ(RestoreTrees(&engine_, &restarted), std::vector{partition_});
   EXPECT_EQ(restarted.subtrees(partition_), trees_.subtrees(partition_));
 }
 
 TEST_P(SubtreesTest, OfAnEarlierStopAreNotUsedAndTheTreeServesUntilItIsBuiltAgain) {
-  StopInFormat(kFormatOfSubtrees);
+  Stop();
   const uint32_t leaf = LeafOf(AddRecord(), GetParam());
-  StopInFormat(kFormatOfSubtrees - 1);
+  const std::string key = fmt::format("subtrees/{:04x}", partition_);
+  std::string earlier;
+  ASSERT_EQ(engine_.Get(Space::kMeta, key, Tier::kDisk, &earlier), Presence::kFound);
+  Stop();
+  ASSERT_TRUE(engine_.Write({{Space::kMeta, key, earlier}}, Logging::kLogged));
   TreeKeeper restarted = MakeKeeper();
   EXPECT_TRUE(RestoreTrees(&engine_, &restarted).empty());
   EXPECT_FALSE(restarted.HasSubtree(partition_, leaf));

@@ -138,8 +138,6 @@ TEST_F(VotedBackupTest, AnOpenFlushKeepsOnlyLaterWrites) {
   const std::string log = storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1},
                                                  .changes = {{before, older}, {after, newer}},
                                                  .clearings = open});
-  EXPECT_GE(storage::FormatOfLogRow(log), storage::kFormatOfClearings)
-      << "older tools must refuse it";
   const auto [log_bucket, log_key] = storage::NameOfLog("redis:1");
   Vote(1, log_bucket, log_key, 1, *storage::DecodeVoted(log));
   // This replica has missed the log's row.

@@ -16,7 +16,6 @@
 #include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/catalog/cluster_lineage.h"
 #include "tools/backup/create/backup_cut.h"
-#include "tools/backup/create/backup_pause.h"
 #include "tools/backup/create/backup_reports.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -113,13 +112,11 @@ Status BackupCreation::ChooseMembers(const wire::NodeStatus& status) {
   if (members_->included().empty())
     return Fail(views.empty() ? Code::kUnavailable : Code::kInvalidArgument,
                 "no node is left to back up");
-  is_rebalancing_ = status.layout_newest != status.layout_version;
   Status enough;
   for (const insight::NodeView& view : views) {
     const std::string& name = view.member.name;
     if (std::ranges::count(members_->left_out(), name, &wire::MemberStatus::name) > 0) continue;
     if (IsRefusal(view.status)) return std::unexpected(view.status.error());
-    is_rebalancing_ = is_rebalancing_ || view.member.standing != wire::Standing::kMember;
     std::string why;
     if (!view.status) {
       why = view.status.error().text;
@@ -251,20 +248,9 @@ Status BackupCreation::Cut() {
                       .layouts = members_->Layouts(),
                       .patience = std::chrono::minutes(members_->CanSpareAnyOne() ? 1 : 10)};
   auto history = TakeCheckpoints(global_, cut, buckets_, &failed_node_);
-  // The rules of a backup user may list only the calls of an earlier version.
-  is_history_denied_ = !history && history.error().code == Code::kDenied;
-  if (!history && !is_history_denied_) return std::unexpected(history.error());
-  if (history) manifest_.history = std::move(*history);
-  if (manifest_.history) {
-    for (const BackupSource& source : sources_) source.fetch->RequireExisting();
-    return {};
-  }
-  if (is_rebalancing_) {
-    global_.output.Note(
-        "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
-        "another backup after `eddyctl cluster wait` returns.");
-  }
-  paused_ = TakeCheckpointsInPause(global_, cut);
+  if (!history) return std::unexpected(history.error());
+  manifest_.history = *std::move(history);
+  for (const BackupSource& source : sources_) source.fetch->RequireExisting();
   return {};
 }
 
@@ -415,16 +401,6 @@ std::vector<std::string> BackupCreation::Warnings() const {
   return warnings;
 }
 
-bool BackupCreation::LacksWantedHistory() const {
-  if (manifest_.history) return false;
-  const auto keeps_history = [this](const auto& bucket) {
-    return buckets_.TextOf(bucket.first, "point_in_time") == "true";
-  };
-  // Only the settings show tables, but a backup user may not be allowed to read them.
-  return std::ranges::any_of(buckets_.OwnProperties(), keeps_history) ||
-         AnyKeepsHistory(AskSettings(global_).value_or(nlohmann::ordered_json::object()));
-}
-
 void BackupCreation::WarnOfGaps() const {
   const Status covered = members_->CheckCoverage();
   for (const std::string& absence : absences_) {
@@ -443,21 +419,6 @@ void BackupCreation::WarnOfGaps() const {
     global_.output.Aside(
         "WARNING: a restore is unfinished, so this backup does not count as the last good one. "
         "'eddyctl status' shows how to continue or abandon the restore.");
-  }
-  if (is_history_denied_) {
-    global_.output.Aside(
-        "WARNING: this backup covers no earlier points in time: allow its user the admin calls "
-        "undo.save and undo.show.");
-  } else if (LacksWantedHistory()) {
-    global_.output.Aside(
-        "WARNING: this backup covers no earlier points in time, although a bucket or table has "
-        "point_in_time, because a node keeps no history. Follow the advice of 'eddyctl doctor', "
-        "and make another backup.");
-  }
-  if (!paused_) {
-    global_.output.Aside(
-        "WARNING: transactions that ran during the backup may be in it only in part: " +
-        paused_.error().text);
   }
 }
 

@@ -75,7 +75,6 @@ class BackupCreation {
   Status ReadRows();
   Status Finish();
   insight::BackupEvent DescribeBackup() const;
-  bool LacksWantedHistory() const;
   void WarnOfGaps() const;
   // On the first backup of a cluster that has replaced another.
   void WarnOfEarlierCluster() const;
@@ -89,7 +88,6 @@ class BackupCreation {
   BucketSettings buckets_;
   BackupNotes notes_;
   insight::BackupEvent event_;  // of the finished backup
-  bool is_rebalancing_ = false;
   uint64_t fetched_bytes_ = 0;
 
   // Of the last attempt.
@@ -99,8 +97,6 @@ class BackupCreation {
   std::string path_;
   std::vector<BackupSource> sources_;
   std::vector<BackupFlaw> flaws_;
-  bool is_history_denied_ = false;
-  Status paused_;  // an error if transactions had to be paused, and could not be
   bool node_failed_ = false;
   bool has_new_layout_ = false;
   std::string failed_node_;

@@ -38,11 +38,9 @@ Result<std::vector<ShownHistory>> AskMembersOfCut(const GlobalOptions& global, c
   return answers;
 }
 
-Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const BackupCut& cut,
-                                                const BucketSettings& settings,
-                                                std::string* failed_node) {
+Result<BackupHistory> AttemptCut(GlobalOptions global, const BackupCut& cut,
+                                 const BucketSettings& settings, std::string* failed_node) {
   const auto saving = AskMembersOfCut(global, cut, "undo.save", {{"id", cut.id}}, failed_node);
-  if (!saving && saving.error().code == Code::kUnsupported) return std::nullopt;
   if (!saving) return std::unexpected(saving.error());
   uint64_t tick = 0;
   for (const ShownHistory& member : *saving) {
@@ -52,10 +50,10 @@ Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const Back
     tick = std::max(tick, own->get<uint64_t>());
   }
   global.timeout = global.member_timeout = cut.patience;
-  nlohmann::ordered_json arguments = {{"id", cut.id}, {"supersede", cut.supersede}, {"tick", tick}};
-  // Nodes of version 0.4 refuse the argument.
-  const auto takes_format = [](const ShownHistory& each) { return each.answer.contains("format"); };
-  if (std::ranges::all_of(*saving, takes_format)) arguments["format"] = storage::kFormatVersion;
+  const nlohmann::ordered_json arguments = {{"id", cut.id},
+                                            {"supersede", cut.supersede},
+                                            {"tick", tick},
+                                            {"format", storage::kFormatVersion}};
   const auto begun = AskMembersOfCut(global, cut, "backup.begin", arguments, failed_node);
   if (!begun) return std::unexpected(begun.error());
   auto shown =
@@ -72,7 +70,7 @@ Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const Back
                               nlohmann::ordered_json::object());
     if (live) ApplyLiveWindows(*live, cut.left_out.empty(), &*history);
   }
-  return std::optional(std::move(*history));
+  return history;
 }
 
 }  // namespace
@@ -84,10 +82,8 @@ std::vector<client::Address> BackupCut::Addresses() const {
   return addresses;
 }
 
-Result<std::optional<BackupHistory>> TakeCheckpoints(const GlobalOptions& global,
-                                                     const BackupCut& cut,
-                                                     const BucketSettings& settings,
-                                                     std::string* failed_node) {
+Result<BackupHistory> TakeCheckpoints(const GlobalOptions& global, const BackupCut& cut,
+                                      const BucketSettings& settings, std::string* failed_node) {
   auto taken = AttemptCut(global, cut, settings, failed_node);
   // A node that has restarted meanwhile asks for that call again.
   const bool stopped_saving =

@@ -27,11 +27,11 @@ struct BackupCut {
   std::vector<client::Address> Addresses() const;
 };
 
-// Afterwards backup.begin with the same id lists those checkpoints. nullopt: a member is too old,
-// and none was taken. After an error, the caller must release the backup.
-[[nodiscard]] Result<std::optional<BackupHistory>> TakeCheckpoints(const GlobalOptions& global,
-                                                                   const BackupCut& cut,
-                                                                   const BucketSettings& settings,
-                                                                   std::string* failed_node);
+// Afterwards backup.begin with the same id lists those checkpoints. After an error, the caller must
+// release the backup.
+[[nodiscard]] Result<BackupHistory> TakeCheckpoints(const GlobalOptions& global,
+                                                    const BackupCut& cut,
+                                                    const BucketSettings& settings,
+                                                    std::string* failed_node);
 
 }  // namespace eddy::tools

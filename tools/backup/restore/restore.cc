@@ -27,19 +27,6 @@ Error IncompleteInBackup() {
           "it: restore it from another backup with --backup"};
 }
 
-// A node of version 0.5 would store such a record, and misread it.
-bool NeedsFormat20(const lattice::Record& record) {
-  return std::ranges::any_of(record.siblings(), [](const lattice::Sibling& sibling) {
-    return !sibling.metadata.empty() || types::IsBlind(sibling);
-  });
-}
-
-Error AwaitsFinishedUpgrade() {
-  return {Code::kUnsupported,
-          "the key has metadata or a blind addition, which version 0.5 cannot read: restore again "
-          "once the cluster's upgrade is finished ('eddyctl upgrade status')"};
-}
-
 // Whether the key takes only the requests of a restore, and so holds nothing that a client wrote.
 bool IsRefusedAsLost(const insight::LostBuckets& lost, std::string_view bucket,
                      std::string_view key) {
@@ -159,9 +146,6 @@ void Restore::TakeOwnRecord(const KeyWorkPointer& work, lattice::Record record) 
   }
   work->is_expired = !live && !work->rules.is_item;
   if (!live) return options_.exact ? comparer_.Remove(work) : writer_.Skip(work, std::nullopt);
-  if (options_.keeps_format_19 && NeedsFormat20(*live)) {
-    return writer_.Refuse(work, AwaitsFinishedUpgrade());
-  }
   work->record = *std::move(live);
   const types::Type type = TypeShown(work->record, work->taken_at);
   work->has_elements = type != types::Type::kNone;

@@ -202,8 +202,8 @@ void RestoreComparer::CompareAbsent(const KeyWorkPointer& work,
   if (options_.over_deletes || is_unrelated || has_lease_expired)
     return writer_.Undelete(work, there);
   const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
-  if (is_deleted && (NeedsLease(*work, options_) ||
-                     TypeShown(work->record, options_.Now()) != types::Type::kNone)) {
+  if (is_deleted &&
+      (NeedsLease(*work) || TypeShown(work->record, options_.Now()) != types::Type::kNone)) {
     return writer_.Skip(work, KeyOutcome::kDeleted);
   }
   // Some of it may have been deleted; or an interrupted restore stored none of its chunks yet.
@@ -251,11 +251,9 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
 void RestoreComparer::CompareLinearizable(const KeyWorkPointer& work,
                                           const lattice::CausalContext& there) {
   const bool is_lost = work->refuses_clients;
-  // Only a large collection without a log shows every removal in its context. With old members
-  // there are no leases, so this is also the only way to continue a restore into a log.
+  // Only a large collection without a log shows every removal in its context.
   const bool may_complete =
-      work->large && types::ChunkLevels(there) > 0 &&
-      (options_.has_old_members || !options_.buckets_now.HasLog(work->bucket));
+      work->large && types::ChunkLevels(there) > 0 && !options_.buckets_now.HasLog(work->bucket);
   if (options_.dry_run || (!is_lost && !may_complete))
     return writer_.Skip(work, KeyOutcome::kNewer);
   const bool is_changed = IsChangedSince(work->record.context(), there);
@@ -265,10 +263,7 @@ void RestoreComparer::CompareLinearizable(const KeyWorkPointer& work,
     return writer_.Write(work, KeyOutcome::kNewer);
   }
   work->undelete = UndeleteOf(work->record, there);
-  // Without a lease, nothing shows whether an undelete was interrupted.
-  const bool repeats_undelete =
-      work->undelete > 0 && options_.over_deletes && options_.has_old_members;
-  if (is_changed && !is_lost && !repeats_undelete) return writer_.Skip(work, KeyOutcome::kNewer);
+  if (is_changed && !is_lost) return writer_.Skip(work, KeyOutcome::kNewer);
   work->outcome = KeyOutcome::kNewer;
   work->condition = wire::RestoreCondition(there);
   writer_.Decide(work, ChunkDecision::kSent);

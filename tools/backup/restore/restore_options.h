@@ -39,7 +39,6 @@ struct RestoreOptions {
   BucketSettings buckets_now = {};     // of the cluster
   std::function<WallTime()> now = {};  // of the cluster; none: nothing has expired
   insight::LostBuckets lost = {};      // they refuse ordinary reads
-  bool has_old_members = false;  // they ignore leases, so a client's write could expire with one
   // Reports the keys that the clients of another cluster wrote first. It does not merge those that
   // would hide the backup's data, because the next run could not tell them from later writes.
   bool reports_displaced = false;
@@ -52,7 +51,6 @@ struct RestoreOptions {
   // The keys go to another bucket of the cluster. Nodes number their writes across all buckets, so
   // the old dots would cover unrelated writes there: values get new dots, and deletes are left out.
   bool is_copy = false;
-  bool keeps_format_19 = false;  // the cluster runs version 0.5, or may go back to it
   // The cluster's bucket for one of the backup's; none: the same.
   std::function<std::string(std::string_view bucket)> bucket_for = {};
   std::function<std::string(const std::string& key)> name_of = {};  // for examples

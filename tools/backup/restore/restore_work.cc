@@ -8,9 +8,9 @@
 
 namespace eddy::tools {
 
-bool NeedsLease(const KeyWork& work, const RestoreOptions& options) {
-  // A live key must not expire if the restore stops. A lease that exists has to be released.
-  return work.IsExposedInParts() && !work.before && (!options.has_old_members || work.is_resumed);
+bool NeedsLease(const KeyWork& work) {
+  // A live key must not expire if the restore stops.
+  return work.IsExposedInParts() && !work.before;
 }
 
 uint64_t UndeleteOf(const lattice::Record& saved, const lattice::CausalContext& there) {

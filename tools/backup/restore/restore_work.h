@@ -69,7 +69,7 @@ using KeyWorkPointer = std::shared_ptr<KeyWork>;
 
 using RestoreStep = std::move_only_function<void()>;
 
-bool NeedsLease(const KeyWork& work, const RestoreOptions& options);
+bool NeedsLease(const KeyWork& work);
 // The number of the undelete that has brought `saved` back; 0: none has.
 uint64_t UndeleteOf(const lattice::Record& saved, const lattice::CausalContext& there);
 // The bucket whose mark of loss covers this one.

@@ -170,7 +170,7 @@ void RestoreWriter::Clear(const KeyWorkPointer& work, const Cleared& cleared) {
 
 void RestoreWriter::Replace(const KeyWorkPointer& work, const Cleared& cleared) {
   // A size limit counts chunks until they are swept, so their successors could be refused.
-  if (!may_clear_ || options_.has_old_members || !options_.buckets_now.HasLog(work->bucket) ||
+  if (!may_clear_ || !options_.buckets_now.HasLog(work->bucket) ||
       options_.buckets_now.NumberOf(work->bucket, "bytes_max") > 0) {
     return Delete(work, cleared);
   }
@@ -265,8 +265,7 @@ void RestoreWriter::Write(const KeyWorkPointer& work, std::optional<KeyOutcome> 
 
 void RestoreWriter::SendOwnRecord(const KeyWorkPointer& work) {
   const WallTime now = options_.Now();
-  if (NeedsLease(*work, options_))
-    work->lease.emplace(&work->record, work->there, now, options_.deadline);
+  if (NeedsLease(*work)) work->lease.emplace(&work->record, work->there, now, options_.deadline);
   // Others may have written some of the chunks, so it is restored only if it reads back equal.
   if (work->IsExposedInParts() && (!work->lease || work->is_resumed)) {
     work->outcome = KeyOutcome::kNewer;

@@ -49,12 +49,6 @@ Result<uint64_t> TokenFrom(const std::string& text) {
           Quoted(text)));
 }
 
-// That all members can read, even those that are down. An old node reports none.
-uint64_t CommonFormatIn(const wire::NodeStatus& status) {
-  const auto format = std::ranges::find(status.counters, "now_common_format", &wire::Counter::name);
-  return format == status.counters.end() ? 0 : format->value;
-}
-
 // A member that is slow or cut off from its peers still accepts requests, and lets them time out.
 // If there is one, everything goes through the other given nodes, which route around it.
 Routing AvoidUnfitMembers(GlobalOptions* global) {
@@ -209,16 +203,8 @@ class RestoreWork {
 
   Status CompleteOptions() {
     RestoreOptions& options = flags_.options;
-    options.has_old_members = CommonFormatIn(status_) < storage::kFormatOfRestoreLeases;
-    options.keeps_format_19 = CommonFormatIn(status_) < storage::kFormatOfMetadata;
-    if (CommonFormatIn(status_) >= storage::kFormatOfRecords) options.run = wire::kUnrecordedRun;
+    options.run = wire::kUnrecordedRun;
     options.moment = source_.time().Moment();
-    if (options.exact && flags_.has_old_nodes()) {
-      return Fail(Code::kConflict,
-                  "nothing was restored: --exact needs all nodes on version 0.5, with the upgrade "
-                  "finished ('eddyctl upgrade status'). Until then, stop the clients, delete all "
-                  "keys of the target, and use --overwrite");
-    }
     if (options.shift_expiry && !options.moment) {
       return Fail(Code::kInvalidArgument,
                   "nothing was restored: --shift-expiry needs a backup, because copied directories "
@@ -254,9 +240,7 @@ class RestoreWork {
     const std::vector<wire::MemberStatus> members = CurrentMembers(status_);
     const auto reachable = std::ranges::count_if(members, &wire::MemberStatus::reachable);
     Status begun;
-    if (flags_.has_old_nodes()) {
-      begun = Fail(Code::kUnsupported, "that needs a finished upgrade to version 0.5");
-    } else if (2 * reachable <= std::ssize(members) && !flags_.options.exact) {
+    if (2 * reachable <= std::ssize(members) && !flags_.options.exact) {
       begun = Fail(Code::kUnsupported, "that needs a majority of the members");
     } else {
       begun = ReviewSettings();

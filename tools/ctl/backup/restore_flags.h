@@ -43,7 +43,6 @@ struct RestoreFlags {
   bool rewinds_all() const { return at && bucket.empty() && table.empty(); }
   // Whether --at leaves out what has no history, because the flags do not name it.
   bool rewinds_some() const { return rewinds_all() || (at && bucket == kBuiltInParent); }
-  bool has_old_nodes() const { return options.run == 0; }
   bool copies_bucket() const { return !bucket.empty() && !as.empty() && as != bucket; }
 };
 

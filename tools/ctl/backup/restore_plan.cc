@@ -95,8 +95,7 @@ Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime
       TableRestore::Choose(global_, flags_.copies_bucket() ? SettingValues() : backup_settings_,
                            {.table = flags_.table,
                             .as = flags_.table.empty() ? "" : flags_.as,
-                            .bucket = flags_.bucket,
-                            .has_old_nodes = flags_.has_old_nodes()});
+                            .bucket = flags_.bucket});
   if (!chosen) return std::unexpected(chosen.error());
   tables_.emplace(*std::move(chosen));
   // For a lost bucket, the report says what the backup lacks.
@@ -443,9 +442,7 @@ Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
 }
 
 Status RestorePlan::BeginRebuilds(bool are_keys_complete) {
-  if (are_keys_complete) return tables_->BeginRebuilds();
-  if (!tables_->has_stale_indexes()) return {};
-  return Fail(Code::kUnavailable, "the indexes lack restored items until the restore is complete");
+  return are_keys_complete ? tables_->BeginRebuilds() : Status();
 }
 
 // These settings come last, so that the same user can repeat an incomplete restore.

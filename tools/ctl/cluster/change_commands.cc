@@ -158,15 +158,11 @@ ExitCode Stage(const GlobalOptions& global, const ChangeOptions& options) {
   return ExitCode::kOk;
 }
 
-// Has the node note who orders; one of an older version does not ask.
+// Has the node note who orders.
 Result<Json> OrderAt(const GlobalOptions& global, const client::Address& node,
                      const std::string& call, Json arguments) {
-  Json signed_by = arguments;
-  signed_by["by"] = Somebody();
-  auto ordered = AskJson(global, node, call, signed_by);
-  // Nothing was done, and a request that is wrong in another way gets the same error again.
-  const bool may_be_older = !ordered && ordered.error().code == Code::kInvalidArgument;
-  return may_be_older ? AskJson(global, node, call, arguments) : std::move(ordered);
+  arguments["by"] = Somebody();
+  return AskJson(global, node, call, arguments);
 }
 
 ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {

@@ -69,14 +69,8 @@ MemberCompactions AskCompactions(const GlobalOptions& global,
 
 MemberCompactions StartPurges(const GlobalOptions& global, const std::vector<AskedMember>& members,
                               bool keeps_history) {
-  MemberCompactions states = AskCompactions(global, members, "compact.start",
-                                            {{"purge", true}, {"keep_history", keeps_history}});
-  for (size_t i = 0; i < members.size(); ++i) {
-    // An older node has no history, and does not know the argument.
-    if (states[i] || states[i].error().code != Code::kInvalidArgument) continue;
-    states[i] = AskCompactions(global, {members[i]}, "compact.start", {{"purge", true}}).front();
-  }
-  return states;
+  return AskCompactions(global, members, "compact.start",
+                        {{"purge", true}, {"keep_history", keeps_history}});
 }
 
 std::vector<AskedMember> MembersIn(wire::NodeStatus status, const std::set<std::string>& regions) {

@@ -49,16 +49,6 @@ ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t v
   return ExitCode::kOk;
 }
 
-std::vector<std::string> ShownRegionsWithData(const wire::NodeStatus& status) {
-  const auto members = DataMembersByRegion(status);
-  std::vector<std::string> regions;
-  for (const std::string& region : status.regions) {
-    const std::string name = ring::ShownRegionName(region);
-    if (members.contains(name)) regions.push_back(name);
-  }
-  return regions;
-}
-
 // Whether some bucket loses point_in_time, its own or an inherited one. A bucket without keys
 // counts too, because they may have been deleted by mistake.
 bool EndsSomeHistory(const BucketChange& change) {
@@ -94,9 +84,7 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
         global, AddressOfSelf(*status), "settings.change",
         {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
     if (!plan) return std::unexpected(plan.error());
-    change.regions = plan->contains("regions")
-                         ? plan->at("regions").get<RegionChanges>()
-                         : InferRegionChanges(change, ShownRegionsWithData(*status));
+    change.regions = plan->value("regions", RegionChanges());
   }
   std::vector<std::string> losses;
   if (MayLoseData(change)) {

@@ -70,8 +70,8 @@ Status CheckHasNoTables(const GlobalOptions& global, const Json& settings,
           Quoted(bucket), Listed(names)));
 }
 
-// Waits until the member's background rate allows another page of keys. A member of 0.5 has no such
-// call, and one that has failed is reported by the listing.
+// Waits until the member's background rate allows another page of keys. A member
+// that has failed is reported by the listing.
 void WaitForDropPage(const GlobalOptions& global, const wire::MemberStatus& member,
                      const std::string& bucket) {
   const Json arguments = {{"bucket_base64", EncodeBase64(bucket, Base64::kStandard)}};

@@ -82,33 +82,6 @@ std::string SayKeys(uint64_t keys, uint64_t bytes) {
   return fmt::format("{} key{} ({})", FormatCount(keys), keys == 1 ? "" : "s", FormatBytes(bytes));
 }
 
-RegionChanges InferRegionChanges(const BucketChange& change,
-                                 const std::vector<std::string>& regions) {
-  const BucketSettings before(change.before);
-  const BucketSettings after(change.after);
-  std::vector<std::string> names = ColocatedDatabases();
-  names.emplace_back();
-  names.emplace_back("redis");
-  for (const auto* buckets : {&change.before, &change.after}) {
-    for (const auto& [bucket, properties] : *buckets) names.push_back(bucket);
-  }
-  RegionChanges changes;
-  for (const std::string& name : names) {
-    auto& changed = changes[name];
-    for (const std::string& region : regions) {
-      const auto is_stored = [&](const BucketSettings& settings) {
-        if (const auto shares = settings.RegionsOf(name); !shares.empty()) {
-          return std::ranges::count(shares, region, &BucketSettings::RegionShare::region) > 0;
-        }
-        return region == regions.front() ||
-               (!settings.Linearizable(name) && !settings.HasLog(name));
-      };
-      if (is_stored(before) != is_stored(after)) changed[region] = is_stored(after);
-    }
-  }
-  return changes;
-}
-
 std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucket& usage) {
   std::vector<std::string> losses;
   BucketLosses finder(change, &losses);

@@ -35,11 +35,6 @@ struct BucketChange {
   RegionChanges regions = {};
 };
 
-// For nodes of release 0.3, whose plans lack them. `regions`: those that hold data, in the order of
-// the layout.
-RegionChanges InferRegionChanges(const BucketChange& change,
-                                 const std::vector<std::string>& regions);
-
 // One sentence for each loss.
 std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucket& usage);
 

@@ -34,9 +34,6 @@ std::optional<UsageByBucket> CountAtMember(const GlobalOptions& global,
   try {
     for (;;) {
       const auto page = AskJson(global, AddressOf(member), "buckets.page", arguments);
-      // A member of 0.5 can count only all buckets.
-      const bool is_refused = !page && page.error().code == Code::kInvalidArgument;
-      if (is_refused && arguments.erase("buckets_base64") > 0) continue;
       if (!page) return std::nullopt;
       for (const auto& bucket : page->at("buckets")) {
         const auto name =

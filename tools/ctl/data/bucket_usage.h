@@ -27,7 +27,7 @@ std::map<std::string, size_t> DataMembersByRegion(const wire::NodeStatus& status
                                                   const wire::NodeStatus& status,
                                                   const BucketSettings& buckets);
 // Likewise for the `named` buckets and their tables; none: for all. The members read only where
-// those have rows, except members of 0.5, which read everything.
+// those have rows.
 [[nodiscard]] Result<UsageByBucket> EstimateUsageOf(const GlobalOptions& global,
                                                     const wire::NodeStatus& status,
                                                     const BucketSettings& buckets,

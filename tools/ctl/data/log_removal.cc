@@ -73,12 +73,6 @@ Status TakeStepOfRemoval(const GlobalOptions& global, const std::string& databas
 }  // namespace
 
 Result<bool> CanRemoveLog(const GlobalOptions& global, const std::string& database) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
-  const auto format =
-      std::ranges::find(status->counters, "now_common_format", &wire::Counter::name);
-  if (format == status->counters.end() || format->value < storage::kFormatOfLogRemoval)
-    return false;
   const auto first = AskFirstStepOfRemoval(global, database);
   if (!first && first.error().code != Code::kInvalidArgument) return std::unexpected(first.error());
   return first.has_value();

@@ -8,7 +8,7 @@
 
 namespace eddy::tools {
 
-// False if a member may run an older release, or if the log spans regions.
+// False if the log spans regions.
 Result<bool> CanRemoveLog(const GlobalOptions& global, const std::string& database);
 
 // Leaves the database eventually consistent, on the replicas that it has. The database serves its

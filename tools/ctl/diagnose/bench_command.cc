@@ -160,7 +160,7 @@ Result<std::vector<BenchCell>> Plan(BenchOptions* bench) {
   return cells;
 }
 
-// The given addresses, except that a node before 0.5 serves RESP only at its announced Redis port.
+// The given addresses. A node that has not joined a cluster serves RESP only at its Redis port.
 Result<std::vector<LoadTarget>> TargetsOf(const GlobalOptions& global, Door door) {
   const auto addresses = AddressesOf(global);
   if (!addresses) return std::unexpected(addresses.error());

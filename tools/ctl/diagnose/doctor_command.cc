@@ -59,11 +59,6 @@ Result<std::vector<insight::NodeFacts>> Gather(const GlobalOptions& global,
   auto configs = AskEachJson(global, answering, "config.show", Json::object());
   auto clusters = AskEachJson(global, answering, "cluster.show", Json::object());
   auto keys = AskEachJson(global, answering, "keys.top", {{"crowded", true}});
-  // Version 0.5 refuses that argument.
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (keys[i] || keys[i].error().code != Code::kInvalidArgument) continue;
-    keys[i] = AskJson(global, answering[i], "keys.top", Json::object());
-  }
   // A user for monitoring may not see keys, and gets all other checks.
   for (const auto* answers : {&configs, &clusters}) {
     if (const auto refusal = RefusalAmong(*answers)) return std::unexpected(*refusal);

@@ -151,11 +151,8 @@ void VotedChunks::Write(OpContext& context, Run& run) {
   const Origin origin = run.For(key).origin;
   auto hold = HoldOf(run);
   if (first.edit.work == ChunkWork::kFlush) {
-    const bool is_paused = pause_ != nullptr && pause_->Lasts(context.now.monotonic);
-    if (is_paused || !IsFlushDue(large)) return Answer(context, origin, {});
+    if (!IsFlushDue(large)) return Answer(context, origin, {});
     large.flush = Flush::kStoring;
-    ++flushes_running_;
-    ++flushes_begun_;
     return Vote(context, run, types::PackChunkEdit({}));
   }
   // A transaction checks the key's version again, so what it was told needs no vote.
@@ -318,10 +315,7 @@ bool VotedChunks::Continue(OpContext& context, Run& run, const wire::ClientReply
   LargeKey& large = *key.large;
   large.vote_failed = written.error.has_value();
   if (large.flush != Flush::kNone) {
-    if (written.error || large.flush == Flush::kRemoving) {
-      --flushes_running_;
-      return false;
-    }
+    if (written.error || large.flush == Flush::kRemoving) return false;
     key.opened.led = true;
     if (StoreEntries(context, run)) return true;
     large.flush = Flush::kRemoving;

@@ -18,7 +18,6 @@
 #include "node/features/commands/edit_queue.h"
 #include "node/features/commands/key_writer.h"
 #include "node/features/commands/run.h"
-#include "node/features/commands/transactions/transaction_pause.h"
 #include "node/services.h"
 
 namespace eddy::node {
@@ -28,11 +27,6 @@ class VotedChunks {
   // Borrows the reader and the writer.
   VotedChunks(const Services& services, const ChunkReader* chunks, KeyWriter* writer)
       : node_(services), chunks_(*chunks), writer_(*writer) {}
-
-  // No flush begins during this pause, so that a backup sees each change in a log or in a chunk.
-  void Obey(const TransactionPause* pause) { pause_ = pause; }
-  size_t flushes_running() const { return flushes_running_; }
-  uint64_t flushes_begun() const { return flushes_begun_; }
 
   // Whether this run of a linearizable bucket has a large key.
   static bool Serves(const Run& run) { return run.keys().front().large != nullptr; }
@@ -66,9 +60,6 @@ class VotedChunks {
   const Services node_;
   const ChunkReader& chunks_;
   KeyWriter& writer_;
-  const TransactionPause* pause_ = nullptr;
-  size_t flushes_running_ = 0;
-  uint64_t flushes_begun_ = 0;
 };
 
 }  // namespace eddy::node

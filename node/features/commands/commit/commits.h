@@ -25,8 +25,6 @@ class Commits {
     return opened.round ? vote_ : quorum_;
   }
 
-  VotedChunks& voted() { return vote_.voted(); }
-
  private:
   QuorumCommit quorum_;
   VoteCommit vote_;

@@ -428,7 +428,6 @@ void Transactions::Finish(OpContext& context, FinishOp&& finish) {
   // Whoever meets one of its keys next sees to it.
   if (finishing_.full()) return;
   const uint64_t id = finishing_.NextId();
-  ++finishes_begun_;
   finishers_.emplace(finish.record(), id);
   finishing_.Insert(std::move(finish));
   AdvanceFinish(context, id);

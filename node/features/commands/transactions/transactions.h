@@ -62,8 +62,6 @@ class Transactions {
   size_t size() const { return running_.size() + finishing_.size(); }
   std::vector<uint64_t> Ids() const;
   bool Has(uint64_t id) { return running_.Find(id) != nullptr || finishing_.Find(id) != nullptr; }
-  // How many it has begun to finish.
-  uint64_t finishes_begun() const { return finishes_begun_; }
 
  private:
   // `steps` is empty for a program.
@@ -96,7 +94,6 @@ class Transactions {
   std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
   std::map<uint64_t, MonotonicTime> blocked_at_;  // of those in `finishing_` that NoteBlocker began
   TransactionQueues queues_;
-  uint64_t finishes_begun_ = 0;
   uint64_t asked_ = 0;            // numbers the requests of this class
   std::map<uint64_t, Ask> asks_;  // by that number, without the request
   // Keys that were locked when this node last voted, and when it looks what became of them.

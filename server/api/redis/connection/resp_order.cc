@@ -146,7 +146,7 @@ size_t RespOrder::ExpectedReplyBytes(const Command& command) const {
 }
 
 std::optional<uint32_t> RespOrder::ReservationFor(size_t count) const {
-  if (!limits_->is_cache || !limits_->may_reserve) return std::nullopt;
+  if (!limits_->is_cache) return std::nullopt;
   size_t padded_bytes = 0;
   bool has_programs = false;
   for (size_t i = sent_; i < sent_ + count; ++i) {

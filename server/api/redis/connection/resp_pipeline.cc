@@ -258,9 +258,8 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   const size_t padded = batching_->is_cache ? node::PaddedBytesOf(request) : 0;
   const bool pads = padded > bytes;
   // A lock needs a round of its own, and a cache has to be charged for what a short command adds.
-  const bool may_batch =
-      MayBatch(bytes) && command_->group != "eddy" &&
-      (!pads || (batching_->may_reserve && padded <= batching_->reserved_bytes_max()));
+  const bool may_batch = MayBatch(bytes) && command_->group != "eddy" &&
+                         (!pads || padded <= batching_->reserved_bytes_max());
   request.connection = client_->id;
   order().Add({.place = number,
                .bytes = bytes + batching_->bytes_of_command,
@@ -334,8 +333,7 @@ void RespPipeline::RunInOrder(RespOrderedProgram program, bool writes) {
   place.open = 1;
   place.held_bytes = 2 * bytes;  // its steps have a copy
   held_bytes_ += place.held_bytes;
-  const bool needs_reservation = batching_->is_cache && program.may_grow;
-  const bool may_batch = !program.part.empty() && (!needs_reservation || batching_->may_reserve);
+  const bool may_batch = !program.part.empty();
   const bool may_join_run = allows_runs_ && program.keys.size() > 1 &&
                             program.keys.size() <= node::kReadRunKeysMax &&
                             command_->name == "MGET";

@@ -43,8 +43,6 @@ struct RespBatchLimits {
   size_t bytes_of_command = 0;  // besides its key and its words
   // Its leader publishes the keyspace events of batches only.
   bool takes_all_writes = false;
-  // All leaders know RespProgram::reserved_bytes (storage::kFormatOfReservations).
-  bool may_reserve = false;
 
   size_t reserved_bytes_max() const { return bytes_max / 2; }
 };

@@ -23,7 +23,7 @@
 
 namespace eddy::server {
 
-// A key that must be as it was when its client looked: by EDDY.REVISION or an older command.
+// A key that must be as it was when its client looked: by EDDY.REVISION.
 struct RespWatched {
   std::string key;
   std::string state;

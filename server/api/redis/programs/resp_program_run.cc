@@ -203,10 +203,8 @@ class ProgramRun final : LuaHost {
     return std::ranges::all_of(program_.watched, [&](const RespWatched& watched) {
       // If this batch has deleted the key again, its revision changes only when the batch ends.
       if (keys_.HasCreated(watched.key)) return false;
-      const auto agrees = [&](std::string_view command) {
-        return keys_.Run(watched.key, PackWords({&command, 1})) == watched.state;
-      };
-      return agrees("EDDY.REVISION") || agrees("EDDY.FINGERPRINT") || agrees("EDDY.STATE");
+      const std::string_view command = "EDDY.REVISION";
+      return keys_.Run(watched.key, PackWords({&command, 1})) == watched.state;
     });
   }
 

@@ -112,8 +112,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
   const RespBatchLimits& limits = *call.clients.BatchingOf(call.client.database);
-  const bool may_batch = call.client.database != 0 && (!limits.is_cache || limits.may_reserve);
-  if (!keys.empty() && may_batch && !call.pipeline.gathers()) {
+  if (!keys.empty() && call.client.database != 0 && !call.pipeline.gathers()) {
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
     batch->is_for_cache = limits.is_cache;
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;

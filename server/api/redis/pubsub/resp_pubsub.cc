@@ -136,7 +136,6 @@ void RespRunPubSub(const RespCall& call) {
   const RespChannels& channels = call.clients.channels();
   const bool is_standalone = call.client.port == RespPort::kStandalone;
   if (is_standalone && MessagesUseLog(call) &&
-      call.clients.common_format >= storage::kFormatOfSubscriptionOrder &&
       call.front.HasQuorum(node::BucketTable::RedisBucket(call.client.database))) {
     return RespRunInOrder(
         call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),

@@ -45,10 +45,9 @@ bool MayKeep(const RespTrackingMode& mode, std::string_view key) {
 }  // namespace
 
 RespTracking::RespTracking(const std::map<uint64_t, RespClient*>* clients,
-                           const RespChannels* channels, const uint32_t* common_format)
+                           const RespChannels* channels)
     : clients_(*clients),
       channels_(*channels),
-      common_format_(*common_format),
       own_writes_(std::bind_front(&RespTracking::ReadDigest, this),
                   std::bind_front(&RespTracking::TellOfOthersWrite, this)) {}
 
@@ -187,7 +186,7 @@ void RespTracking::EndWait(uint64_t id) {
 
 std::optional<RespTracking::ScriptStart> RespTracking::BeginScript(const RespCall& call) {
   const auto found = trackers_.find(call.client.id);
-  if (found == trackers_.end() || common_format_ < storage::kFormatOfTrackedReads) return {};
+  if (found == trackers_.end()) return {};
   Tracker& tracker = found->second;
   const bool is_broadcast = tracker.mode.keys == RespTrackingMode::Keys::kBroadcast;
   if (!is_broadcast && !MayKeep(tracker.mode, {})) return {};
@@ -232,28 +231,14 @@ void RespTracking::Remember(uint64_t id, uint32_t database, const std::string& k
 // No store changes when a key or a field expires, so nobody would tell.
 void RespTracking::LookForExpiry(Front* front, uint32_t database, const std::string& key,
                                  WallTime read_at) {
-  if (common_format_ >= storage::kFormatOfTrackedReads) {
-    const std::string since = std::to_string((read_at - kExpiredLately).time_since_epoch().count());
-    return front->Submit(RespSteps::Way::Command(database, key, {"EDDY.NEXTEXPIRY", since}),
-                         [this, front, key, read_at](const wire::ClientReply& reply) {
-                           // A large hash reports an expired field for only so long.
-                           const bool is_late = front->now().wall - read_at >= kExpiredLately;
-                           if (reply.error || is_late) return Expires(key, read_at);
-                           const std::chrono::milliseconds next(NumberIn(reply));
-                           if (next.count() > 0) Expires(key, WallTime(next));
-                         });
-  }
-  const auto take = [this, key, read_at](const wire::ClientReply& reply) {
-    const WallTime at =
-        reply.error ? read_at : WallTime(std::chrono::milliseconds(NumberIn(reply)));
-    if (at > read_at - kExpiredLately) Expires(key, at);
-  };
-  front->Submit(RespSteps::Way::Command(database, key, {"PEXPIRETIME"}),
-                [=](const wire::ClientReply& reply) {
-                  constexpr int64_t kTimeOfAbsentKey = -2;
-                  if (NumberIn(reply) != kTimeOfAbsentKey) return take(reply);
-                  // It may have expired between the client's read and this one.
-                  front->Submit(RespSteps::Way::Command(database, key, {"EDDY.EXPIRED"}), take);
+  const std::string since = std::to_string((read_at - kExpiredLately).time_since_epoch().count());
+  front->Submit(RespSteps::Way::Command(database, key, {"EDDY.NEXTEXPIRY", since}),
+                [this, front, key, read_at](const wire::ClientReply& reply) {
+                  // A large hash reports an expired field for only so long.
+                  const bool is_late = front->now().wall - read_at >= kExpiredLately;
+                  if (reply.error || is_late) return Expires(key, read_at);
+                  const std::chrono::milliseconds next(NumberIn(reply));
+                  if (next.count() > 0) Expires(key, WallTime(next));
                 });
 }
 

@@ -43,9 +43,8 @@ class RespTracking {
  public:
   static constexpr std::string_view kChannel = "__redis__:invalidate";
 
-  // All three belong to the Redis ports, and outlive this.
-  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels,
-               const uint32_t* common_format);
+  // Both belong to the Redis ports, and outlive this.
+  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels);
 
   // Of the keys that are remembered. Beyond it clients are told to forget some.
   void set_bytes_max(size_t bytes) { bytes_max_ = bytes; }
@@ -152,7 +151,6 @@ class RespTracking {
 
   const std::map<uint64_t, RespClient*>& clients_;
   const RespChannels& channels_;
-  const uint32_t& common_format_;
   std::map<uint64_t, Tracker> trackers_;
   std::set<uint64_t> broadcast_;  // of them
   std::map<std::string, Kept> kept_;

@@ -38,8 +38,7 @@ size_t SubscriptionQueue::BytesOf(const RespClient& client) const {
 }
 
 bool SubscriptionQueue::UsesLog(uint32_t database) const {
-  return clients_.common_format >= storage::kFormatOfSubscriptionOrder &&
-         clients_.logged_databases[database] && !clients_.closed_databases[database];
+  return clients_.logged_databases[database] && !clients_.closed_databases[database];
 }
 
 bool SubscriptionQueue::LacksInterest(const Change& change) const {

@@ -606,11 +606,11 @@ TEST(ChunkedKey, WhoWatchesIsToldOfChangesAndNotOfLooks) {
   for (int i = 0; i < 100; ++i) {
     const std::string field = std::to_string(i % 30);
     replica.Run({"HSET", field, "same"});
-    const std::string state = replica.Run({"EDDY.STATE"});
+    const std::string state = replica.Run({"EDDY.REVISION"});
     EXPECT_TRUE(states.insert(state).second);
     replica.Run({"HGET", field});
     replica.Run({"HDEL", field}, false);
-    EXPECT_EQ(replica.Run({"EDDY.STATE"}), state);
+    EXPECT_EQ(replica.Run({"EDDY.REVISION"}), state);
   }
 }
 

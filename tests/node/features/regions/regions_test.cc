@@ -96,13 +96,12 @@ class NeighbourReports : public ::testing::Test {
   }
   HomeSummary Summary() {
     reports_.ForgetLostNeighbours(peers_);
-    return reports_.OfNeighbours(now_, peers_, view_);
+    return reports_.OfNeighbours(now_, peers_);
   }
 
   Peers peers_{Bench::Self()};
   Topology topology_{LayoutOf(1), &peers_};
   HomeReports reports_{&topology_};
-  cluster::View view_;  // gossip has given up all others
   MonotonicTime now_{std::chrono::seconds(10)};
 };
 
@@ -137,15 +136,6 @@ TEST_F(NeighbourReports, ANodeMayHaveJoinedARunThatEndedAfterItsReport) {
   EXPECT_FALSE(Summary().is_complete());
   Report(second(), kLongAgo);
   EXPECT_TRUE(Summary().is_complete());
-}
-
-TEST_F(NeighbourReports, GossipDecidesBesideAnOlderVersion) {
-  peers_.Down(third());
-  EXPECT_FALSE(Summary().is_complete());
-  Report(second(), MonotonicTime::min());
-  EXPECT_TRUE(Summary().is_complete());
-  view_.present.insert(Bench::Peer(3));
-  EXPECT_FALSE(Summary().is_complete());
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.

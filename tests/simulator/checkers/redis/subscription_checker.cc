@@ -63,8 +63,7 @@ void SubscriptionChecker::Begin() {
 void SubscriptionChecker::Connect(Round& round, Link* link, Subscriber* subscriber) {
   link->node = context_.DrawNode();
   SimNode& node = context_.node(link->node);
-  if (!node.KnowsVersions() || node.stopping() ||
-      node.server().clients().common_format < storage::kFormatOfSubscriptionOrder) {
+  if (!node.KnowsVersions() || node.stopping()) {
     round.is_spoilt = true;
     return;
   }

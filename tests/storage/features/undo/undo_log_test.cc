@@ -137,7 +137,6 @@ TEST_F(UndoLogTest, EveryTickReturnsAlsoIfABatchSpansSeveral) {
   }
   EXPECT_EQ(Since(), kFirstTick);
   for (const auto& [at, record] : expected) EXPECT_EQ(RecordAt(at.first, at.second), record);
-  EXPECT_EQ(*FormatOf(&engine_), kFormatOfUndo);
 }
 
 TEST_F(UndoLogTest, SavesARowOnceInATickAndNoOtherBucket) {

@@ -98,7 +98,6 @@ TEST_F(ChunkLogTest, AFlushKeepsTheVersionThatTransactionsCompare) {
   const std::string logged = Row(log, 'v');
   EXPECT_EQ(VersionAt(logged), VersionAt(Row({}, 'v')));
   EXPECT_NE(VersionAt(logged), VersionAt(Row(log, 'w')));
-  EXPECT_EQ(FormatNeeded(logged), 10u);
 }
 
 TEST_F(ChunkLogTest, TheIndexNameOfAnotherKindOfBucketIsNoVersion) {

@@ -51,10 +51,8 @@ TEST(VotedTest, AHeldKeySaysByWhomAndWhatItBecomes) {
   EXPECT_EQ(DecodeVoted(encoded)->held, then);
   EXPECT_EQ(DecodeRecord(encoded)->siblings().front().value, "now");
   EXPECT_EQ(VersionAt(encoded), VersionAt(now)) << "of the value alone";
-  EXPECT_EQ(FormatNeeded(encoded), 6u);
   const std::string free = EncodeVoted({.accepted = {kOurs, 1}, .promised = kOurs, .record = now});
   EXPECT_EQ(HolderIn(free), "");
-  EXPECT_EQ(FormatNeeded(free), 4u);
   const std::string later =
       EncodeVoted({.accepted = {kOurs, 2}, .promised = kOurs, .record = then});
   EXPECT_EQ(*JoinVoted(encoded, later), later);
@@ -230,7 +228,6 @@ TEST_F(VotedStoreTest, ARequestIsDoneOnceHoweverOftenItComes) {
   remembered_since_ = Execute(1, PromiseVerb{.round = kOurs}).front().remembered_since;
   const Voted voted = Held();
   EXPECT_EQ(Outcomes::Decode(voted.outcomes)->Find({1, 3})->at, early + std::chrono::seconds(2));
-  EXPECT_EQ(FormatNeeded(held_), 7u);
 }
 
 TEST_F(VotedStoreTest, AFirstTryIsNotDoneAfterTheClientHasTheAnswerToItsRetry) {

@@ -21,7 +21,6 @@
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
 #include "storage/records/record_codec.h"
-#include "storage/rocks/rocks_old_checkpoint.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/covered_times.h"
@@ -329,65 +328,6 @@ TEST(TypedTime, ALocalTimeIsTheLatestOneAndNeverAGuess) {
   EXPECT_THAT(read("2026-03-29 02:30"), ::testing::HasSubstr("skipped"));
   EXPECT_EQ(former ? setenv("TZ", former->c_str(), 1) : unsetenv("TZ"), 0);
   tzset();
-}
-
-TEST(CheckpointForOldTool, ClaimsOnlyWhatItsRowsNeedAfterAFinishedUpgrade) {
-  const TempDir directory;
-  const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();
-  Random random(1);
-  ASSERT_TRUE(storage::OpenIdentity(engine.get(), {.cluster = "eddy"}, &random));
-  Commit(engine.get(),
-         {{Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(19)},
-          {Space::kMeta, storage::RowsFormatRowKey(), storage::RowsFormatRowValue(17)}});
-  const auto format_for = [&](uint32_t tool_format) {
-    const std::string path = directory / std::to_string(tool_format);
-    EXPECT_TRUE(storage::CheckpointForOldTool(engine.get(), path, {}, tool_format));
-    const auto checkpoint = storage::RocksEngine::OpenToRead(path).value();
-    return storage::PeekIdentity(checkpoint.get()).value().format;
-  };
-  EXPECT_EQ(format_for(18), 17U);
-  EXPECT_EQ(format_for(15), 15U);
-}
-
-TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
-  const TempDir directory;
-  const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();
-  Random random(1);
-  ASSERT_TRUE(storage::OpenIdentity(engine.get(), {.cluster = "eddy"}, &random));
-  Commit(engine.get(),
-         {{Space::kData, "some key", "value"},
-          {Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(storage::kFormatOfUndo)},
-          {Space::kMeta, storage::SettingsRowKey(), storage::SettingsRowValue("real")},
-          PageWith(storage::UndoPageKey(1, 0), {Space::kData, "some key", ""})});
-  const std::vector<std::string> logs(1, "key of a log");
-  const auto log_row = [&](std::string_view messages, std::string_view clearings) {
-    storage::LogRow row{.ballot = {}, .messages = messages, .clearings = clearings};
-    row.ballot.round.number = 1;
-    std::string stored = storage::EncodeLogRow(row);
-    storage::SealRecord(logs[0], 0, &stored);
-    return stored;
-  };
-  Commit(engine.get(), {{Space::kData, logs[0], log_row("message", "")}});
-  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "plain", logs, 15));
-  const auto plain = storage::RocksEngine::OpenToRead(directory / "plain").value();
-  EXPECT_EQ(RowsIn(plain.get(), Space::kData).at(logs[0]), log_row("", ""));
-  EXPECT_EQ(storage::PeekIdentity(plain.get()).value().format, 15U);
-  EXPECT_EQ(storage::PeekIdentity(plain.get()).value().settings, "real");
-
-  Commit(engine.get(), {{Space::kData, logs[0], log_row("", "clearing")}});
-  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy", logs, 15));
-  EXPECT_EQ(RowsIn(engine.get(), Space::kUndo).size(), 1U);
-
-  const auto copy = storage::RocksEngine::OpenToRead(directory / "copy").value();
-  EXPECT_EQ(RowsIn(copy.get(), Space::kData), RowsIn(engine.get(), Space::kData));
-  EXPECT_TRUE(RowsIn(copy.get(), Space::kUndo).empty());
-  EXPECT_EQ(storage::FormatOf(copy.get()).value(), 15U);
-  std::string seen = RowsIn(copy.get(), Space::kMeta).at(storage::SettingsRowKey());
-  ASSERT_TRUE(storage::UnsealRow(storage::SettingsRowKey(), &seen));
-  EXPECT_FALSE(DecodeSettingsRow(seen));
-  const auto identity = storage::PeekIdentity(copy.get()).value();
-  EXPECT_EQ(identity.format, storage::kFormatOfUndo);
-  EXPECT_EQ(identity.settings, "real");
 }
 
 }  // namespace

@@ -316,15 +316,6 @@ TEST_F(LeasedRestoreTest, TheLeaseOfAnotherBackupIsNotTakenOver) {
   EXPECT_TRUE(own_ == before);
 }
 
-TEST_F(LeasedRestoreTest, WithOldMembersAClientsWriteNeitherExpiresNorCountsAsRestored) {
-  Restore restore = Make({.has_old_members = true});
-  restore.Take(Head());
-  WriteAsClient();
-  EXPECT_TRUE(ExistsAt(now_ + std::chrono::hours(1)));
-  restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.tally().counts().newer, 1u);
-}
-
 TEST_F(LeasedRestoreTest, ALiveKeyIsRefilledUnlessAClientHasChangedIt) {
   own_ = Head().record;
   RestoreWholeKey();

@@ -49,18 +49,6 @@ TEST(BucketLosses, OnlyALimitBelowTheStoredSizeEvicts) {
   EXPECT_FALSE(MayLoseData({limit("10"), {}}));
 }
 
-TEST(BucketLosses, RegionsAreInferredForANodeThatDoesNotPlanThem) {
-  const UsageByBucket usage = {{"redis:0", {.keys = 2, .bytes = 10}}, {"other", {.keys = 1}}};
-  const BucketSettings::Own resident = {{"redis", {{"regions", R"("eu:2")"}}}};
-  const std::vector<std::string> regions = {"eu", "us"};
-  BucketChange change{.before = resident, .after = {}};
-  change.regions = InferRegionChanges(change, regions);
-  EXPECT_THAT(LossesOf(change, usage), ElementsAre(HasSubstr("copied to region us")));
-  change.before.swap(change.after);
-  change.regions = InferRegionChanges(change, regions);
-  EXPECT_THAT(LossesOf(change, usage), ElementsAre(HasSubstr("deleted from region us")));
-}
-
 TEST(BucketLosses, ADatabaseThatInheritsItsRegionsIsNotExportedUnseen) {
   const UsageByBucket usage = {{"redis:0", {.keys = 2, .bytes = 10}}};
   const BucketSettings::Own resident = {{"redis", {{"regions", R"("eu:2")"}}}};

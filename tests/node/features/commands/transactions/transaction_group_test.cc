@@ -63,16 +63,24 @@ class TransactionGroupTest : public ::testing::Test {
     }
     return replies;
   }
-  // Each script and each commit counts as one.
-  uint64_t Activity() { return bench_.node().pause_state(bench_.now()).activity; }
+  // Each commit leaves the record of its transaction.
+  size_t Commits() {
+    size_t records = 0;
+    EXPECT_TRUE(bench_.engine().Scan(storage::Space::kData, "", "",
+                                     [&](std::string_view key, std::string_view) {
+                                       const std::string_view bucket = storage::BucketIn(key);
+                                       if (bucket != "redis:1" && bucket != "spread") ++records;
+                                       return true;
+                                     }));
+    return records;
+  }
 
   Bench bench_{1, {}, Linearizable()};
 };
 
 TEST_F(TransactionGroupTest, ScriptsThatHaveWaitedShareACommit) {
-  const uint64_t before = Activity();
   EXPECT_EQ(Run("redis:1", {"a", "b", "c", "d"}), (Replies{"1", "2", "3", "4"}));
-  EXPECT_EQ(Activity() - before, 4u + 2u);
+  EXPECT_EQ(Commits(), 2u);
   EXPECT_EQ(Run("redis:1", {"a"}), Replies{"5"});
 }
 
@@ -124,9 +132,8 @@ TEST_F(TransactionGroupTest, ANodeRunsCommandsUntilItsTransactionsHaveEnded) {
 }
 
 TEST_F(TransactionGroupTest, ScriptsOfASpreadBucketCommitSeparately) {
-  const uint64_t before = Activity();
   EXPECT_EQ(Run("spread", {"a", "b", "c", "d"}), (Replies{"1", "2", "3", "4"}));
-  EXPECT_EQ(Activity() - before, 4u + 4u);
+  EXPECT_EQ(Commits(), 4u);
 }
 
 TEST_F(TransactionGroupTest, AScriptThatFailsDoesNotFailTheOthers) {
@@ -169,16 +176,14 @@ TEST_F(TransactionGroupTest, TheLockOfADeadCoordinatorIsReleasedWellWithinASecon
 }
 
 TEST_F(TransactionGroupTest, SlowScriptsDoNotRunInOneStretch) {
-  const uint64_t before = Activity();
   EXPECT_EQ(Run("redis:1", {"a", "slow", "slow"}), (Replies{"1", "2", "3"}));
-  EXPECT_EQ(Activity() - before, 3u + 3u);
+  EXPECT_EQ(Commits(), 3u);
 }
 
 TEST_F(TransactionGroupTest, TheScriptsBehindASlowOneStillShareACommit) {
-  const uint64_t before = Activity();
   EXPECT_EQ(Run("redis:1", {"a", "b", "slow", "c", "d", "e"}),
             (Replies{"1", "2", "3", "4", "5", "6"}));
-  EXPECT_EQ(Activity() - before, 6u + 3u);
+  EXPECT_EQ(Commits(), 3u);
 }
 
 }  // namespace

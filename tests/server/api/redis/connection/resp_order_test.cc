@@ -77,7 +77,6 @@ class RespOrderTest : public testing::Test {
     node::BucketTable buckets;
     ASSERT_TRUE(buckets.Set("redis:0", {.bytes_max = bytes}));
     clients_.size_limits().Follow(buckets, {}, {});
-    clients_.batch_limits.may_reserve = true;
   }
   static RespProgram ProgramOf(const wire::ClientRequest& request) {
     const auto& edit = std::get<wire::EditAction>(request.action);
@@ -278,8 +277,6 @@ TEST_F(RespOrderTest, ACacheWithoutALogBatchesOnlyScriptsThatAddLittle) {
 
 TEST_F(RespOrderTest, ALeaderOfThePreviousReleaseGetsTheScriptsOfACacheOneByOne) {
   SetLimit(uint64_t{1} << 30);
-  clients_.batch_limits.may_reserve = false;
-  EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kSetScript, "1", "a", "v"}), 3)), 3U);
   EXPECT_EQ(ProgramOf(front_.requests().back()).reserved_bytes, std::nullopt);
 }
 
@@ -381,7 +378,6 @@ TEST_F(RespOrderTest, ANodeThatCannotReadClosesThoseWhoWaitForNews) {
 }
 
 TEST_F(RespOrderTest, AClientForgetsAKeyWhoseNextExpiryWasLookedUpTooLate) {
-  clients_.common_format = storage::kFormatOfTrackedReads;
   front_.AnswerNext({});
   Send("HELLO 3\r\nCLIENT TRACKING ON\r\n");
   front_.holds = true;
