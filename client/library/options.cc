@@ -89,7 +89,6 @@ constexpr auto kOptions = std::to_array<Option>({
     {"timeout_ms", TakeMilliseconds<&client::ClientOptions::timeout>},
     {"tls", [](std::string_view value,
                eddy_options* options) { return TakeSwitch(value, &options->tls); }},
-    {"tls_authority", TakeFile<&tls::Files::authority>},
     {"tls_ca", TakeFile<&tls::Files::authority>},
     {"tls_certificate", TakeFile<&tls::Files::certificate>},
     {"tls_key", TakeFile<&tls::Files::key>},

@@ -11,7 +11,6 @@
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
 #include "server/config/service_variables.h"
-#include "server/insight/settings/setting_names.h"
 
 namespace eddy::server {
 
@@ -25,9 +24,9 @@ constexpr std::string_view kBucketDefaultsPrefix = "EDDY_BUCKET_DEFAULTS_";
 constexpr std::string_view kOthers[] = {kConfigVariable, "EDDY_NODE", "EDDY_USER",
                                         "EDDY_PASSWORD", "EDDY_CA",   "EDDY_CERT"};
 
-using GivenVariable = std::pair<std::string_view, std::string_view>;  // a variable and its value
-// The container image sets this, so it yields to a user's variable with the former name.
-constexpr GivenVariable kImageDefault("EDDY_LISTENERS_LISTEN", "::");
+// The beginnings of former names, each with its replacement.
+constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
+    {"EDDY_DOORS_", "EDDY_LISTENERS_"}, {"EDDY_TLS_AUTHORITY", "EDDY_TLS_CA"}};
 
 std::string Capitals(std::string_view text) {
   std::string capitals(text);
@@ -48,9 +47,6 @@ class EnvironmentReader {
     for (const Section& section : sections_) {
       for (const Field& field : section.fields) {
         settings_.emplace(VariableOf(section.name, field.key), &field);
-        current_names_.emplace(
-            VariableOf(insight::FormerName(section.name), insight::FormerName(field.key)),
-            VariableOf(section.name, field.key));
       }
     }
   }
@@ -94,19 +90,8 @@ class EnvironmentReader {
       }
       return;
     }
-    const auto current = current_names_.find(variable);
-    const auto setting =
-        settings_.find(current != current_names_.end() ? current->second : variable);
-    if (setting != settings_.end()) {
-      const GivenVariable now(variable, text);
-      const GivenVariable before = given_.emplace(setting->second, now).first->second;
-      if (before.first == variable || before.second == text || before == kImageDefault) {
-        ReadField(variable, *setting->second, text);
-      } else if (now != kImageDefault) {
-        Report(variable, fmt::format("{} is the same setting and has another value; keep only {}",
-                                     before.first, setting->first));
-      }
-      return;
+    if (const auto setting = settings_.find(variable); setting != settings_.end()) {
+      return ReadField(variable, *setting->second, text);
     }
     std::vector<std::string> known = {std::string(kSeeds)};
     for (const std::string_view other : kOthers) known.emplace_back(other);
@@ -117,6 +102,11 @@ class EnvironmentReader {
   void ReportUnknown(std::string_view variable, std::string_view text,
                      const std::vector<std::string>& known) {
     if (IsOfService(variable, text)) return;
+    for (const auto& [former, current] : kRenamed) {
+      if (!variable.starts_with(former)) continue;
+      return Report(variable, fmt::format("this is a former name: rename it to {}{}", current,
+                                          variable.substr(former.size())));
+    }
     const auto nearest = Nearest(variable, known);
     Report(variable,
            fmt::format(
@@ -190,9 +180,7 @@ class EnvironmentReader {
 
   Config* const config_;
   const std::vector<Section> sections_;
-  std::map<std::string, const Field*, std::less<>> settings_;      // by variable
-  std::map<std::string, std::string, std::less<>> current_names_;  // by former name
-  std::map<const Field*, GivenVariable> given_;
+  std::map<std::string, const Field*, std::less<>> settings_;  // by variable
 
   // By bucket; the empty name, which comes first, means the defaults.
   std::map<std::string, std::vector<BucketVariable>> buckets_;

@@ -63,8 +63,7 @@ class FileReader {
     if (key == "seeds") return ReadSeeds(node);
     if (key == "bucket") return ReadBuckets(node);
     for (const Section& section : sections) {
-      if (section.name == insight::CurrentName(key.str()))
-        return ReadTable(key.str(), section.fields, node);
+      if (section.name == key.str()) return ReadTable(key.str(), section.fields, node);
     }
     for (const Field& field : sections.front().fields) {
       if (field.key == key.str()) return ReadField(field, node);
@@ -72,7 +71,7 @@ class FileReader {
     std::vector<std::string> known = {"cluster", "seeds", "bucket", "bucket_defaults"};
     for (const Section& section : sections) {
       for (const Field& field : section.fields) {
-        if (!section.name.empty() && field.key == insight::CurrentName(key.str())) {
+        if (!section.name.empty() && field.key == key.str()) {
           return Report(key.source(),
                         fmt::format("'{}' belongs in the section [{}]", key.str(), section.name));
         }
@@ -89,15 +88,9 @@ class FileReader {
                     fmt::format("expected [{}] to be a section, found {}", name, Describe(node)));
     }
     for (const auto& [key, value] : *table) {
-      const auto field = std::ranges::find(fields, insight::CurrentName(key.str()), &Field::key);
+      const auto field = std::ranges::find(fields, key.str(), &Field::key);
       if (field != fields.end()) {
-        if (given_.emplace(insight::CurrentName(name), field->key).second) {
-          ReadField(*field, value);
-        } else {
-          Report(key.source(), fmt::format("{0} is set twice, once under a former name; keep only "
-                                           "{0} in [{1}]",
-                                           field->key, insight::CurrentName(name)));
-        }
+        ReadField(*field, value);
         continue;
       }
       std::vector<std::string> known;
@@ -114,6 +107,10 @@ class FileReader {
 
   void ReportUnknown(const toml::key& key, std::string_view where,
                      const std::vector<std::string>& known) {
+    if (const std::string_view current = insight::CurrentName(key.str()); current != key.str()) {
+      return Report(key.source(),
+                    fmt::format("'{}' is a former name: rename it to '{}'", key.str(), current));
+    }
     const auto nearest = Nearest(key.str(), known);
     Report(key.source(),
            fmt::format("unknown key '{}' in {}; {}", key.str(), where,
@@ -194,7 +191,6 @@ class FileReader {
 
   const std::string file_;
   Config* const config_;
-  std::set<std::pair<std::string, std::string_view>> given_;  // sections and keys
   std::vector<ConfigError> errors_;
 };
 

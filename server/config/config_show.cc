@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 
 #include "server/config/config_fields.h"
-#include "server/insight/settings/setting_names.h"
 
 namespace eddy::server {
 
@@ -222,8 +221,8 @@ Json Description(std::string_view section, std::string_view key, std::string_vie
 void AppendSettings(std::string_view section, const std::vector<Field>& fields,
                     const std::vector<Field>& defaults, Json* settings) {
   for (size_t i = 0; i < fields.size(); ++i) {
-    settings->push_back({{"section", insight::FormerName(section)},
-                         {"key", insight::FormerName(fields[i].key)},
+    settings->push_back({{"section", section},
+                         {"key", fields[i].key},
                          {"value", fields[i].show()},
                          {"default", defaults[i].show()}});
   }

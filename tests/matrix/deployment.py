@@ -120,7 +120,7 @@ class Deployment:
 
     def launch(self, node, *flags, settings=None):
         node.environment = {**self.settings, "EDDY_NODE_CORES": str(self.cores), **self.tls_files(node), **(settings or {})}
-        node.environment["EDDY_DOORS_STANDALONE"] = str(harness.STANDALONE)
+        node.environment["EDDY_LISTENERS_STANDALONE"] = str(harness.STANDALONE)
         node.seeds = ",".join(f"{seed.name}@{seed.address}:{harness.PEER}/z{seed.name[1:]}" for seed in self.nodes)
         if node in self.nodes:
             node.flags = ()  # the seeds give its address and zone
@@ -137,7 +137,7 @@ class Deployment:
         stem = os.path.join(os.path.dirname(self.ca), node.name)
         if not os.path.exists(stem + ".crt"):
             self.ctl("cert", "node", node.name, "--of", self.cluster.name, "--host", node.address, "--dir", os.path.dirname(self.ca))
-        return {"EDDY_TLS_AUTHORITY": self.ca, "EDDY_TLS_CERTIFICATE": stem + ".crt", "EDDY_TLS_KEY": stem + ".key"}
+        return {"EDDY_TLS_CA": self.ca, "EDDY_TLS_CERTIFICATE": stem + ".crt", "EDDY_TLS_KEY": stem + ".key"}
 
     def is_ready(self, node):
         if node.process.poll() is not None:

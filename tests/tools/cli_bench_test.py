@@ -25,7 +25,7 @@ class BenchTest(CliTest):
             self.assertIn("server_us", row)
 
     def test_the_table(self):
-        shown = self.ctl("bench", "--door", "native", "--connections", "1", "--depth", "1", "--value-bytes", "10",
+        shown = self.ctl("bench", "--listener", "native", "--connections", "1", "--depth", "1", "--value-bytes", "10",
                          "--op", "get", "--keys", "10", "--duration", "20ms", "--warm-up", "1ms").decode()
         head, row = shown.splitlines()
         self.assertEqual(row.split()[:6], ["native", "get", "uniform", "10", "1", "1"])
@@ -40,7 +40,7 @@ class BenchTest(CliTest):
         self.assertGreater(row["operations"], 0)
 
     def test_a_process_that_is_not_there(self):
-        ended = self.run_ctl("bench", "--door", "native", "--keys", "10", "--pids", "999999999")
+        ended = self.run_ctl("bench", "--listener", "native", "--keys", "10", "--pids", "999999999")
         self.assertEqual(ended.returncode, USAGE)
         self.assertIn(b"no process 999999999", ended.stderr)
 
@@ -60,7 +60,7 @@ class BenchTest(CliTest):
                 self.assertGreater(sum(second["ops_per_s"] for second in row["each_second"]), 0)
                 values = [value for _, value in row["quantiles"]]
                 self.assertEqual(values, sorted(values))
-        rows = self.ctl_json("bench", "--workload", "a,f", "--door", "resp", "--distribution", "uniform", *short)["rows"]
+        rows = self.ctl_json("bench", "--workload", "a,f", "--listener", "resp", "--distribution", "uniform", *short)["rows"]
         self.assertEqual([(row["door"], row["op"], row["distribution"], row["errors"]) for row in rows],
                          [("resp", op, "uniform", {}) for op in ("ycsb-a", "ycsb-f")])
 
@@ -83,7 +83,7 @@ class BenchTest(CliTest):
         self.assertEqual([row["rate"] for row in rows["rows"]], [100, 200])
 
     def test_a_run_with_the_seed_of_another_writes_anew(self):
-        words = ("bench", "--op", "get", "--door", "native", "--keys", "20", "--value-bytes", "10", "--connections", "1",
+        words = ("bench", "--op", "get", "--listener", "native", "--keys", "20", "--value-bytes", "10", "--connections", "1",
                  "--depth", "1", "--duration", "20ms", "--warm-up", "0ms", "--seed", "7")
         self.ctl(*words)
         self.ctl("del", "key:000000000003", "--bucket", "redis")
@@ -110,7 +110,7 @@ class BenchTest(CliTest):
 
     def test_a_page(self):
         name = self.folder_file("bench.html", b"what was there before")
-        short = ("--op", "get", "--door", "native", "--keys", "10", "--duration", "20ms", "--connections", "1", "--depth", "1",
+        short = ("--op", "get", "--listener", "native", "--keys", "10", "--duration", "20ms", "--connections", "1", "--depth", "1",
                  "--value-bytes", "10")
         self.assert_error(["bench", *short, "--html", "/nowhere/at/all.html"], FAILED,
                           "eddyctl: --html: cannot write /nowhere/at/all.html: No such file or directory\n")
@@ -129,12 +129,12 @@ class BenchTest(CliTest):
         for words, text in (
             (["--op", "get", "--workload", "a"], "--op, --workload and --mix each choose the operations: give only one of them"),
             (["--workload", "a", "--mix", "read=1"], "--op, --workload and --mix each choose the operations"),
-            (["--workload", "e", "--door", "native"], "ycsb-e has scans, and the native protocol has no request for several keys: "
+            (["--workload", "e", "--listener", "native"], "ycsb-e has scans, and the native protocol has no request for several keys: "
              "--listener resp reads them with MGET"),
-            (["--mix", "scan=1", "--door", "resp,floor"], "the floor protocol has no request for several keys"),
+            (["--mix", "scan=1", "--listener", "resp,floor"], "the floor protocol has no request for several keys"),
             (["--workload", "g"], "'g' is unknown: there are a, b, c, d, e, f"),
             (["--op", "put"], "'put' is unknown: there are get, set"),
-            (["--door", "rsp"], "'rsp' is unknown; did you mean resp?: there are native, resp, floor"),
+            (["--listener", "rsp"], "'rsp' is unknown; did you mean resp?: there are native, resp, floor"),
             (["--distribution", "zipfan"], "'zipfan' is unknown; did you mean zipfian?"),
             (["--mix", "read=1,wriet=1"], "--mix: 'wriet' is not an operation"),
             (["--mix", ""], "has no operations"),
@@ -154,10 +154,10 @@ class BenchTest(CliTest):
         with socket.socket() as bound:
             bound.bind((self.node.address, 0))
             nobody = "%s:%d" % bound.getsockname()
-            ended = self.run_ctl("bench", "--door", "native", "--keys", "10", node=nobody)
+            ended = self.run_ctl("bench", "--listener", "native", "--keys", "10", node=nobody)
         self.assertEqual((ended.returncode, ended.stdout), (UNAVAILABLE, b""), ended)
         self.assertIn(nobody + ": cannot connect", ended.stderr.decode())
-        ended = self.run_ctl("bench", "--door", "native", "--keys", "10", "--cluster", "another")
+        ended = self.run_ctl("bench", "--listener", "native", "--keys", "10", "--cluster", "another")
         self.assertEqual(ended.returncode, REFUSED, ended)
 
 

@@ -25,7 +25,7 @@ class SecuredTest(unittest.TestCase):
                       "ca --dir other", "client admin --dir other"):
             cls.run_ctl("cert " + words, {}).check_returncode()
         cls.anonymous["EDDY_CA"] = os.path.join(cls.folder, "ca.crt")
-        node.environment = {"EDDY_TLS_CLIENTS": "require", "EDDY_TLS_AUTHORITY": cls.anonymous["EDDY_CA"],
+        node.environment = {"EDDY_TLS_CLIENTS": "require", "EDDY_TLS_CA": cls.anonymous["EDDY_CA"],
                             "EDDY_TLS_CERTIFICATE": f"{cls.folder}/n1.crt", "EDDY_TLS_KEY": f"{cls.folder}/n1.key",
                             "EDDY_TLS_PEERS": "require"}
         node.start()
@@ -120,7 +120,7 @@ class SecuredTest(unittest.TestCase):
     def test_bench_ends_at_a_refusal(self):
         for login in ({}, self.reader, {**self.admin, "EDDY_PASSWORD": "wrong"}):
             for door in ("native", "resp"):
-                ended = self.run_ctl(f"{BENCH} --door {door}", login)
+                ended = self.run_ctl(f"{BENCH} --listener {door}", login)
                 self.assertEqual(ended.returncode, REFUSED, ended)
 
 

@@ -175,7 +175,7 @@ class ClusterTest(CliTest):
         ring = self.ctl_json("ring", "{user}:1")
         self.assertEqual(ring["slot"], 5474)
         self.assertEqual(ring["preference_list"], ["n1"])
-        self.assertEqual(self.ctl_json("locate", "user", "--bucket", "b")["slot"], 5474)
+        self.assertEqual(self.ctl_json("ring", "user", "--bucket", "b")["slot"], 5474)
         self.assertIn("replica   n1  %s:7400" % self.node.address, self.ctl("ring", "key").decode())
 
     def test_ring_of_all_partitions(self):
@@ -246,7 +246,7 @@ class CommandLineTest(CliTest):
     def test_bad_figures(self):
         for words in (["get", "key", "-r", "256"], ["get", "key", "-r", "two"], ["get", "key", "-r", "-1"],
                       ["ring", "key", "-n", "0"], ["import", "-", "--window", "0"], ["bench", "--depth", "0"],
-                      ["bench", "--door", "front"], ["put", "key", "v", "--ttl", "1y"]):
+                      ["bench", "--listener", "front"], ["put", "key", "v", "--ttl", "1y"]):
             with self.subTest(words=words):
                 ended = self.run_ctl(*words, node=False)
                 self.assertEqual((ended.returncode, ended.stdout), (USAGE, b""), ended)

@@ -87,7 +87,7 @@ def start_redis(options: argparse.Namespace, running: contextlib.ExitStack, repl
 def start_eddy(options: argparse.Namespace, running: contextlib.ExitStack, properties: str) -> tuple[Store, Store]:
     """The cluster as seen through the leader of database 0, and through another node. `properties`: of its bucket."""
     servers = running.enter_context(Eddy(options, running.enter_context(folder_of(options)), "sync",
-                                         settings={"EDDY_DOORS_STANDALONE": str(REDIS_PORT)}))
+                                         settings={"EDDY_LISTENERS_STANDALONE": str(REDIS_PORT)}))
     hosts = [servers.host(k) for k in (1, 2, 3)]
     if properties:
         servers.create_bucket("redis:0", *properties.split())

@@ -80,7 +80,6 @@ void eddy_options_free(eddy_options* options);
 //   user, password     who logs in
 //   tls                "on": trust the system's authorities; implied by the next three
 //   tls_ca             PEM file of the CA that has signed the nodes' certificates
-//   tls_authority      the former name of tls_ca
 //   tls_certificate    PEM files of the client's own certificate,
 //   tls_key              and of its key
 //   timeout_ms         5000; of a request, all attempts together

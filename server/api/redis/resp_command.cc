@@ -58,7 +58,7 @@ constexpr std::string_view kWhyNoMemory = "use INFO memory, MEMORY USAGE or eddy
 constexpr std::string_view kWhyNoModules =
     "Eddy has no modules; use FUNCTION LOAD for your own code";
 constexpr std::string_view kWhyNoSentinel =
-    "every node is a Sentinel and needs no configuration; see sentinel_names in [doors] and "
+    "every node is a Sentinel and needs no configuration; see sentinel_names in [listeners] and "
     "eddyctl status";
 constexpr std::string_view kWhyNoShards =
     "every node is a master of some slots and a replica of others; use CLUSTER SHARDS or eddyctl "

@@ -145,7 +145,7 @@ TEST(Library, SaysInEachReplyWhatIsWrongWithTheOptions) {
   EXPECT_NE(error_of("127.0.0.1", {{"timeout_ms", "5s"}}).find("a whole number"),
             std::string::npos);
   EXPECT_NE(error_of("", {}).find("HOST:PORT"), std::string::npos);
-  EXPECT_NE(error_of("127.0.0.1", {{"tls_authority", "/nowhere.crt"}}).find("/nowhere.crt"),
+  EXPECT_NE(error_of("127.0.0.1", {{"tls_ca", "/nowhere.crt"}}).find("/nowhere.crt"),
             std::string::npos);
 }
 

@@ -23,7 +23,7 @@ class AnnounceTest(unittest.TestCase):
             one, two, three = cluster.nodes
             mapped = cluster.host(201)
             one.environment = {"EDDY_ANNOUNCE_HOST": mapped, "EDDY_ANNOUNCE_RESP": "16379", "EDDY_ANNOUNCE_NATIVE": "17400"}
-            three.environment = {"EDDY_DOORS_RESP": "0"}
+            three.environment = {"EDDY_LISTENERS_RESP": "0"}
             cluster.start()
             for node in (one, two):
                 harness.wait_until(lambda: redis_addresses(node) == {(mapped, 16379), (two.address, harness.RESP)},

@@ -54,7 +54,7 @@ class BenchFaultsTest(unittest.TestCase):
     def test_a_node_that_is_killed_is_left_for_the_others(self):
         for door in ("native", "resp"):
             with self.subTest(door), harness.Cluster() as cluster, \
-                    Watched(cluster, "--workload", "a", "--door", door, "--depth", "4", "--duration", "4s") as watched:
+                    Watched(cluster, "--workload", "a", "--listener", door, "--depth", "4", "--duration", "4s") as watched:
                 watched.await_second(1)
                 cluster.nodes[1].kill()
                 row = watched.end()

@@ -17,8 +17,8 @@ def check(*flags, **settings):
 class CheckConfigTest(unittest.TestCase):
     def test_an_open_peer_port_contradicts_insecure_false(self):
         flags = ("--name", "n1", "--seeds", "n1@127.0.0.1:7401")
-        self.assertEqual(check(*flags, EDDY_DOORS_INSECURE="false"), (harness.OK, ""))
-        code, text = check(*flags, "--listen", "0.0.0.0", EDDY_DOORS_INSECURE="false")
+        self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false"), (harness.OK, ""))
+        code, text = check(*flags, "--listen", "0.0.0.0", EDDY_LISTENERS_INSECURE="false")
         self.assertEqual(code, harness.BAD_CONFIG)
         self.assertIn("EDDY_TLS_PEERS=require", text)
 
@@ -38,7 +38,7 @@ class CheckConfigTest(unittest.TestCase):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         for words in (("ca",), ("node", "n1", "--host", "127.0.0.1")):
             subprocess.run((harness.EDDYCTL, "cert", *words, "--dir", folder), check=True, capture_output=True, timeout=60)
-        files = {"EDDY_TLS_AUTHORITY": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
+        files = {"EDDY_TLS_CA": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
         settings = {"EDDY_TLS_CLIENTS": "require", **{name: os.path.join(folder, file) for name, file in files.items()}}
         self.assertEqual(check(**settings), (harness.OK, ""))
         for name in files:

@@ -47,7 +47,7 @@ class CoresTest(unittest.TestCase):
             self.assertEqual(n1.ctl("cert", "ca", "--of", "test", "--dir", folder).returncode, OK)
             for node in cluster.nodes:
                 node.ctl("cert", "node", node.name, "--of", "test", "--host", node.address, "--dir", folder)
-                node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_AUTHORITY": folder + "/ca.crt",
+                node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CA": folder + "/ca.crt",
                                     "EDDY_TLS_CERTIFICATE": node.directory + ".crt", "EDDY_TLS_KEY": node.directory + ".key"}
             cluster.start()
             with n1.resp() as client:

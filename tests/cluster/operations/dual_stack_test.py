@@ -55,7 +55,7 @@ class DualStackTest(unittest.TestCase):
         wait_until(lambda: min(datagrams()) > 2, "gossip to reach every node")
 
     def test_clients_of_both_families_are_local(self):
-        port = self.start("n1", "--listen", "::", settings={"EDDY_DOORS_TRUST_LOCAL": "true", "EDDY_DOORS_INSECURE": "false"})
+        port = self.start("n1", "--listen", "::", settings={"EDDY_LISTENERS_TRUST_LOCAL": "true", "EDDY_LISTENERS_INSECURE": "false"})
         wait_until(lambda: ctl(f"[::1]:{port}", "health").returncode == OK, "the node")
         for host in ("[::1]", "127.0.0.1"):
             self.assertEqual(ctl(f"{host}:{port}", "put", "key", "value").returncode, OK, host)

@@ -60,10 +60,10 @@ class FoundingTest(unittest.TestCase):
         n1.start()
         for node in (n1, n2):
             wait_for_reason(node, "waiting for n3, ")
-        asked = n1.ctl("cluster", "found")
+        asked = n1.ctl("cluster", "bootstrap")
         self.assertEqual(asked.returncode, USAGE, asked)
         self.assertIn(b"--yes", asked.stderr)
-        other = n2.ctl("cluster", "found", "--yes")
+        other = n2.ctl("cluster", "bootstrap", "--yes")
         self.assertEqual(other.returncode, REFUSED, other)
         self.assertIn(b"--node " + n1.address.encode(), other.stderr)
         founded = n1.ctl("cluster", "bootstrap", "--yes")

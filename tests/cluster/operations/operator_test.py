@@ -119,15 +119,15 @@ class OperatorTest(unittest.TestCase):
         self.assertEqual([each["key"] for each in described if "`%s`" % each["key"] not in text], [])
         self.assertIn("EDDY_STORAGE_MEMORY_LIMIT", self.ask("config", "describe", "memory_limit"))
         self.assertIn("did you mean listeners.native", self.refusal("config", "describe", "doors.natve"))
-        for name in ("listeners.native", "doors.native"):
-            self.assertIn("EDDY_LISTENERS_NATIVE", self.ask("config", "describe", name))
-            self.assertIn("listeners.native", self.ask("config", "effective", name))
-            self.assertEqual(list(self.ask_json("config", "effective", name)["nodes"][0]["settings"]), ["doors.native"])
+        name = "listeners.native"
+        self.assertIn("EDDY_LISTENERS_NATIVE", self.ask("config", "describe", name))
+        self.assertIn(name, self.ask("config", "effective", name))
+        self.assertEqual(list(self.ask_json("config", "effective", name)["nodes"][0]["settings"]), [name])
 
         self.assertIn("is good", self.ask("config", "check", self.config))
         bad = os.path.join(self.cluster.folder, "bad.toml")
         with open(bad, "w", encoding="utf-8") as file:
-            file.write('[doors]\nnative = "7400"\n')
+            file.write('[listeners]\nnative = "7400"\n')
         self.assertIn("bad.toml:2:10: native: expected an integer", self.refusal("config", "check", bad))
         self.assertIn("cannot read", self.refusal("config", "check", "/no/such/file"))
         self.assertIn("config describe", self.refusal("config"))

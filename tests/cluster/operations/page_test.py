@@ -361,7 +361,7 @@ class GuardedPageTest(unittest.TestCase):
             for words in (("ca",), ("node", node.name, "--host", node.address)):
                 subprocess.run((EDDYCTL, "cert", *words, "--of", cluster.name, "--dir", folder), check=True, capture_output=True, timeout=60)
             authority = os.path.join(folder, "ca.crt")
-            node.environment = {"EDDY_TLS_AUTHORITY": authority, "EDDY_TLS_CERTIFICATE": os.path.join(folder, node.name + ".crt"),
+            node.environment = {"EDDY_TLS_CA": authority, "EDDY_TLS_CERTIFICATE": os.path.join(folder, node.name + ".crt"),
                                 "EDDY_TLS_KEY": os.path.join(folder, node.name + ".key"), "EDDY_TLS_CLIENTS": "require"}
             node.start()
 

@@ -182,7 +182,7 @@ class RepairTest(unittest.TestCase):
             cluster.flags = ("--config", self.config(cluster, ROUND_SECONDS), "--durability", "os")
             cluster.start()
             n1 = cluster.nodes[0]
-            filled = n1.ctl("bench", "--op", "get", "--door", "native", "--keys", str(KEYS), "--value-bytes", "100",
+            filled = n1.ctl("bench", "--op", "get", "--listener", "native", "--keys", str(KEYS), "--value-bytes", "100",
                             "--connections", "16", "--depth", "16", "--duration", "100ms", "--warm-up", "0s",
                             "--pids", str(n1.process.pid), seconds=300)
             self.assertEqual(filled.returncode, harness.OK, filled)

@@ -35,7 +35,7 @@ class StartStopTest(unittest.TestCase):
         return cluster.network + ".99"
 
     def test_settings_come_from_the_environment_and_an_unknown_one_is_refused(self):
-        ended = self.run_eddyd("--check-config", environment={"EDDY_DOORS_NATIVE": "7379"})
+        ended = self.run_eddyd("--check-config", environment={"EDDY_LISTENERS_NATIVE": "7379"})
         self.assertEqual(ended.returncode, harness.BAD_CONFIG)
         self.assertIn("have the same port 7379", ended.stderr)
         ended = self.run_eddyd(environment={"EDDY_STORAGE_DURABILTY": "os"})
@@ -98,7 +98,7 @@ class StartStopTest(unittest.TestCase):
         with Cluster(nodes=1, start=False) as cluster:
             path = os.path.join(cluster.folder, "eddy.toml")
             with open(path, "w", encoding="utf-8") as file:
-                file.write('[doors]\nnative = "7400"\n\n[storage]\ndurabilty = "os"\n')
+                file.write('[listeners]\nnative = "7400"\n\n[storage]\ndurabilty = "os"\n')
             for flags in (("--config", path), ("--config", path, "--check-config")):
                 ended = self.run_eddyd(*flags)
                 self.assertEqual(ended.returncode, harness.BAD_CONFIG, ended)

@@ -79,7 +79,7 @@ class TunnelTest(unittest.TestCase):
                                          capture_output=True, timeout=60))
             for node in cluster.nodes:
                 own = os.path.join(cluster.folder, node.name)
-                node.environment = {"EDDY_TLS_AUTHORITY": os.path.join(cluster.folder, "ca.crt"), "EDDY_TLS_PEERS": "require",
+                node.environment = {"EDDY_TLS_CA": os.path.join(cluster.folder, "ca.crt"), "EDDY_TLS_PEERS": "require",
                                     "EDDY_TLS_CERTIFICATE": own + ".crt", "EDDY_TLS_KEY": own + ".key"}
             cluster.start()
             n1, n2, *others = cluster.nodes

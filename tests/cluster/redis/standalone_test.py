@@ -24,7 +24,7 @@ class Ports(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment={"EDDY_DOORS_SENTINEL_NAMES": "mymaster,jobs"}))
+        cls.cluster = cls.enterClassContext(harness.Cluster(flags=FLAGS, environment={"EDDY_LISTENERS_SENTINEL_NAMES": "mymaster,jobs"}))
         cls.nodes = cls.cluster.nodes
         for node in cls.nodes:
             with node.resp(STANDALONE) as client:

@@ -66,7 +66,7 @@ class AccessTest(unittest.TestCase):
         answers = []
         for step in re.findall(r" \d\. (.*?);", said):
             if step.startswith("start the node with "):
-                self.start(*flags, EDDY_DOORS_INSECURE="false", **dict(re.findall(r"(EDDY_\w+)=(\S+)", step)))
+                self.start(*flags, EDDY_LISTENERS_INSECURE="false", **dict(re.findall(r"(EDDY_\w+)=(\S+)", step)))
                 continue
             command = re.match(r"'eddyctl (.*?)'", step).group(1)
             ended = subprocess.run((EDDYCTL, *shlex.split(command)), cwd=self.folder, capture_output=True, text=True, timeout=60,
@@ -93,34 +93,34 @@ class AccessTest(unittest.TestCase):
                     self.assertEqual(connection.getresponse().status, status, (setting, host))
 
     def test_three_commands_give_the_first_node_its_first_user(self):
-        said = self.refused(EDDY_DOORS_INSECURE="false")
+        said = self.refused(EDDY_LISTENERS_INSECURE="false")
         self.assertNotIn("cert", said)
         self.assertEqual(len(re.findall(r" \d\. ", said)), 3)
         answers = self.follow(said)
         self.assertEqual(self.ctl("get", "k").returncode, 3, "this machine is trusted for a while")
-        self.start(EDDY_DOORS_INSECURE="false")
+        self.start(EDDY_LISTENERS_INSECURE="false")
         self.is_closed(answers)
 
     def test_where_nodes_reach_it_they_get_certificates_first(self):
         peer = ("--peer-port", str(self.peer))
-        answers = self.follow(self.refused(*peer, EDDY_DOORS_INSECURE="false"), *peer)
-        tls = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_AUTHORITY": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
-        self.start(*peer, EDDY_DOORS_INSECURE="false", **tls)
+        answers = self.follow(self.refused(*peer, EDDY_LISTENERS_INSECURE="false"), *peer)
+        tls = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CA": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
+        self.start(*peer, EDDY_LISTENERS_INSECURE="false", **tls)
         self.is_closed(answers)
         self.assertIn("eddyctl cert node", self.refused_again(*peer))
 
     def refused_again(self, *flags):
         """Users alone do not help where whoever comes may be a node."""
         self.stop()
-        said = self.refused(*flags, EDDY_DOORS_INSECURE="false")
+        said = self.refused(*flags, EDDY_LISTENERS_INSECURE="false")
         self.assertNotIn("user set", said)
         return said
 
     def test_a_replacement_for_the_first_seed_is_not_told_to_create_users(self):
         other, = free_ports(1)
         seeds = ("--seeds", "n1@127.0.0.1:%d,n2@127.0.0.1:%d" % (self.peer, other))
-        self.assertIn("user set", self.refused(*seeds, EDDY_DOORS_INSECURE="false"))
-        self.assertNotIn("user set", self.refused(*seeds, "--replace", "n1", EDDY_DOORS_INSECURE="false"))
+        self.assertIn("user set", self.refused(*seeds, EDDY_LISTENERS_INSECURE="false"))
+        self.assertNotIn("user set", self.refused(*seeds, "--replace", "n1", EDDY_LISTENERS_INSECURE="false"))
 
     def test_a_cluster_begins_closed_and_its_first_user_comes_to_every_node(self):
         """The steps of docs/operate/deploy.md."""
@@ -139,7 +139,7 @@ class AccessTest(unittest.TestCase):
                 (EDDYD, "--name", name, "--seeds", ",".join("%s@127.0.0.1:%d" % (each, ports[each][1]) for each in ports), "--listen", "0.0.0.0",
                  "--data-dir", name, "--native-port", str(native), "--resp-port", str(resp), "--http-port", str(http)),
                 cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                env=harness.daemon_environment(EDDY_DOORS_INSECURE="false", EDDY_TLS_PEERS="require", EDDY_TLS_AUTHORITY="ca.crt",
+                env=harness.daemon_environment(EDDY_LISTENERS_INSECURE="false", EDDY_TLS_PEERS="require", EDDY_TLS_CA="ca.crt",
                                                EDDY_TLS_CERTIFICATE=name + ".crt", EDDY_TLS_KEY=name + ".key", **settings))
             self.addCleanup(process.wait, 30)
             self.addCleanup(process.terminate)
@@ -148,7 +148,7 @@ class AccessTest(unittest.TestCase):
         def at(name):
             return "--node", "127.0.0.1:%d" % ports[name][0]
 
-        first = start("n1", EDDY_DOORS_TRUST_LOCAL="true")
+        first = start("n1", EDDY_LISTENERS_TRUST_LOCAL="true")
         start("n2")
         for name in ports:
             harness.wait_until(lambda name=name: run("health", *at(name)).returncode == OK, name + " to be ready")
@@ -168,7 +168,7 @@ class AccessTest(unittest.TestCase):
         self.assertIn("open to other machines without a login", self.log())
         self.assertIn("may read and change everything", self.ctl("status").stdout)
         self.assertIn("eddyctl user set", re.sub(r" --node \S+", "", self.ctl("doctor").stdout))
-        self.start(EDDY_DOORS_INSECURE="true")
+        self.start(EDDY_LISTENERS_INSECURE="true")
         self.assertIn("may read and change everything", self.ctl("status").stdout, "also where it is meant so")
         self.assertRegex(" ".join(self.ctl("doctor").stdout.split()), "good access .* To require a login")
 

@@ -32,7 +32,7 @@ class RenewalTest(unittest.TestCase):
         self.issue_node("good")
         self.write("trusted.crt", self.read("root.crt"))
         self.install("good.crt", "middle.crt", key="good.key")
-        self.node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_PEERS": "accept", "EDDY_TLS_AUTHORITY": self.path("trusted.crt"),
+        self.node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_PEERS": "accept", "EDDY_TLS_CA": self.path("trusted.crt"),
                                  "EDDY_TLS_CERTIFICATE": self.path("live.crt"), "EDDY_TLS_KEY": self.path("live.key")}
         self.cluster.start()
 

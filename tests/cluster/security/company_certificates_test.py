@@ -21,7 +21,7 @@ class CompanyCertificatesTest(unittest.TestCase):
         self.openssl("-subj", "/CN=" + node.name, "-CA", "ca.crt", "-CAkey", "ca.key", "-keyout", node.name + ".key",
                      "-out", node.name + ".crt", "-addext", "basicConstraints=CA:FALSE", "-addext", "subjectAltName=" + names,
                      "-addext", "extendedKeyUsage=" + usage)
-        node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_AUTHORITY": os.path.join(self.cluster.folder, "ca.crt"),
+        node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CA": os.path.join(self.cluster.folder, "ca.crt"),
                             "EDDY_TLS_CERTIFICATE": node.directory + ".crt", "EDDY_TLS_KEY": node.directory + ".key",
                             "EDDY_TLS_PEER_NAMES": "eddy-*.example.org"}
 

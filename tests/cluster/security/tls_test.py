@@ -80,7 +80,7 @@ class TlsTest(unittest.TestCase):
 
     def restart(self, node, **modes):
         """With these modes of [tls] from now on."""
-        node.environment = {"EDDY_TLS_AUTHORITY": self.ca, "EDDY_TLS_CERTIFICATE": os.path.join(self.folder, node.name + ".crt"),
+        node.environment = {"EDDY_TLS_CA": self.ca, "EDDY_TLS_CERTIFICATE": os.path.join(self.folder, node.name + ".crt"),
                             "EDDY_TLS_KEY": os.path.join(self.folder, node.name + ".key"),
                             **{"EDDY_TLS_" + name.upper(): mode for name, mode in modes.items()}}
         if node.process is not None:
@@ -128,7 +128,7 @@ class TlsTest(unittest.TestCase):
     def test_clients_speak_tls_at_the_same_doors(self):
         n1, n2, n3 = self.cluster.nodes
         for node in (n1, n2, n3):
-            node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_PEERS": "require", "EDDY_TLS_AUTHORITY": self.ca,
+            node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_PEERS": "require", "EDDY_TLS_CA": self.ca,
                                 "EDDY_TLS_CERTIFICATE": os.path.join(self.folder, node.name + ".crt"),
                                 "EDDY_TLS_KEY": os.path.join(self.folder, node.name + ".key")}
         self.cluster.start()
@@ -153,7 +153,7 @@ class TlsTest(unittest.TestCase):
         with eddy_client.Client(n2.address, tls=ssl.create_default_context(cafile=self.ca)) as python:
             self.assertEqual(python.get("redis", "k7").value, b"v7")
         probe = (os.path.join(harness.BIN, "libeddy_probe"), ",".join(node.address for node in (n1, n2, n3)))
-        said = subprocess.run((*probe, "tls_authority=" + self.ca), capture_output=True, timeout=60)
+        said = subprocess.run((*probe, "tls_ca=" + self.ca), capture_output=True, timeout=60)
         self.assertEqual((said.returncode, said.stdout), (0, b""))
 
         # A client's certificate says who he is.
@@ -210,7 +210,7 @@ class TlsTest(unittest.TestCase):
 
     def test_another_authority_takes_over_without_a_failed_request(self):
         for node in self.cluster.nodes:
-            node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_AUTHORITY": self.ca,
+            node.environment = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_CA": self.ca,
                                 "EDDY_TLS_CERTIFICATE": os.path.join(self.folder, node.name + ".crt"),
                                 "EDDY_TLS_KEY": os.path.join(self.folder, node.name + ".key")}
         self.cluster.start()

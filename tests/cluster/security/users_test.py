@@ -232,7 +232,7 @@ class UsersTest(unittest.TestCase):
         self.assertEqual(refused.returncode, USAGE)
         self.assertIn(b"no user could change the settings", refused.stderr)
         self.n3.stop()
-        self.n3.environment = {"EDDY_DOORS_TRUST_LOCAL": "true"}
+        self.n3.environment = {"EDDY_LISTENERS_TRUST_LOCAL": "true"}
         self.n3.restart()
         try:
             self.assertEqual(self.ctl(self.n3, "user", "list").returncode, OK)

@@ -38,7 +38,7 @@ def cluster():
         run(harness.EDDYCTL, "cert", "ca", "--of", nodes.name, "--dir", folder)
         for node in nodes.nodes:
             run(harness.EDDYCTL, "cert", "node", node.name, "--host", node.address, "--of", nodes.name, "--dir", folder)
-            node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_AUTHORITY": f"{folder}/ca.crt",
+            node.environment = {"EDDY_TLS_CLIENTS": "accept", "EDDY_TLS_CA": f"{folder}/ca.crt",
                                 "EDDY_TLS_CERTIFICATE": f"{folder}/{node.name}.crt", "EDDY_TLS_KEY": f"{folder}/{node.name}.key"}
         nodes.start()
         with nodes.nodes[0].resp() as client:

@@ -48,11 +48,11 @@ TEST(Environment, ReadsEverySettingThatAFileCanHold) {
                                    "EDDY_NODE_PID_FILE=/p",
                                    "EDDY_NODE_REPLACES=n9",
                                    "EDDY_NODE_WEIGHT=50",
-                                   "EDDY_DOORS_LISTEN=0.0.0.0",
-                                   "EDDY_DOORS_NATIVE=1",
-                                   "EDDY_DOORS_PEER=2",
-                                   "EDDY_DOORS_RESP=3",
-                                   "EDDY_DOORS_HTTP=0",
+                                   "EDDY_LISTENERS_LISTEN=0.0.0.0",
+                                   "EDDY_LISTENERS_NATIVE=1",
+                                   "EDDY_LISTENERS_PEER=2",
+                                   "EDDY_LISTENERS_RESP=3",
+                                   "EDDY_LISTENERS_HTTP=0",
                                    "EDDY_STORAGE_ENGINE=memory",
                                    "EDDY_STORAGE_DURABILITY=os",
                                    "EDDY_STORAGE_MEMORY_LIMIT=64MiB",
@@ -127,29 +127,10 @@ TEST(Environment, HasAVariableForEachSettingAndNoTwoOfOneName) {
   EXPECT_GT(names.size(), 25u);
 }
 
-TEST(Environment, RefusesTwoValuesForOneSetting) {
-  Config config;
-  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_LISTENERS_NATIVE=1", "EDDY_DOORS_NATIVE=1",
-                                   "EDDY_DOORS_RESP=2", "EDDY_TLS_CA=a"},
-                                  &config),
-              IsEmpty());
-  EXPECT_EQ(config.native, 1);
-  EXPECT_EQ(config.resp, 2);
-  EXPECT_EQ(config.tls_authority, "a");
-  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_DOORS_INSECURE=true", "EDDY_LISTENERS_INSECURE=false"}),
-              ElementsAre(HasSubstr("keep only EDDY_LISTENERS_INSECURE")));
-  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_TLS_CA=a", "EDDY_TLS_AUTHORITY=b"}),
-              ElementsAre(HasSubstr("keep only EDDY_TLS_CA")));
-}
-
-TEST(Environment, TheFormerNameOverridesTheAddressOfTheImage) {
-  const std::string image = "EDDY_LISTENERS_LISTEN=::";
-  const std::string user = "EDDY_DOORS_LISTEN=127.0.0.1";
-  for (const auto& variables : {std::vector{image, user}, std::vector{user, image}}) {
-    Config config;
-    EXPECT_THAT(ErrorsOfEnvironment(variables, &config), IsEmpty());
-    EXPECT_EQ(config.listen, "127.0.0.1");
-  }
+TEST(Environment, RefusesFormerNamesAndNamesTheirReplacements) {
+  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_DOORS_INSECURE=false", "EDDY_TLS_AUTHORITY=a"}),
+              ElementsAre(HasSubstr("rename it to EDDY_LISTENERS_INSECURE"),
+                          HasSubstr("rename it to EDDY_TLS_CA")));
 }
 
 TEST(Environment, ReadsBucketsByTheirNames) {
@@ -193,12 +174,13 @@ TEST(Environment, NamesTheNearestVariableToOneThatItDoesNotKnow) {
 }
 
 TEST(Environment, SaysWhatAVariableTakesAndWhatWasFound) {
-  EXPECT_THAT(ErrorsOfEnvironment({"EDDY_DOORS_NATIVE=70000", "EDDY_DOORS_RESP=x",
-                                   "EDDY_AUTO_JOIN=yes", "EDDY_SEEDS=n1"}),
-              ElementsAre("EDDY_DOORS_NATIVE: expected an integer within 0 to 65535, found '70000'",
-                          "EDDY_DOORS_RESP: expected an integer within 0 to 65535, found 'x'",
-                          "EDDY_AUTO_JOIN: expected true or false, found 'yes'",
-                          HasSubstr("EDDY_SEEDS: seed 'n1'")));
+  EXPECT_THAT(
+      ErrorsOfEnvironment({"EDDY_LISTENERS_NATIVE=70000", "EDDY_LISTENERS_RESP=x",
+                           "EDDY_AUTO_JOIN=yes", "EDDY_SEEDS=n1"}),
+      ElementsAre("EDDY_LISTENERS_NATIVE: expected an integer within 0 to 65535, found '70000'",
+                  "EDDY_LISTENERS_RESP: expected an integer within 0 to 65535, found 'x'",
+                  "EDDY_AUTO_JOIN: expected true or false, found 'yes'",
+                  HasSubstr("EDDY_SEEDS: seed 'n1'")));
 }
 
 TEST(Environment, LeavesAloneWhatIsNotSetOrNotItsOwn) {
@@ -234,7 +216,7 @@ TEST(Environment, LeavesAloneWhatServicesCalledLikeItCause) {
 TEST(Environment, TakesNoMistypedSettingForAServices) {
   for (const std::string variable :
        {"EDDY_PORT=7400", "EDDY_NAME=n1", "EDDY_HOST=10.0.0.1", "EDDY_NODE_PORT=7400",
-        "EDDY_DOORS_PORT=7400", "EDDY_PORT_NATIVE=7400", "EDDY_PORT_7400=tcp", "EDDY_ENV=test",
+        "EDDY_LISTENERS_PORT=7400", "EDDY_PORT_NATIVE=7400", "EDDY_PORT_7400=tcp", "EDDY_ENV=test",
         "EDDY_SERVICE=eddy", "EDDY_BUCKET_carts_PORT=1"}) {
     EXPECT_THAT(ErrorsOfEnvironment({variable}), ElementsAre(HasSubstr("there is no such setting")))
         << variable;
@@ -250,7 +232,7 @@ TEST(CommandLine, FlagsGoOverTheFile) {
   const TempDir dir;
   const std::string path = dir / "eddy.toml";
   FILE* file = fopen(path.c_str(), "w");
-  fputs("cluster = \"orders\"\n[doors]\nnative = 1000\nresp = 1001\n", file);
+  fputs("cluster = \"orders\"\n[listeners]\nnative = 1000\nresp = 1001\n", file);
   fclose(file);
   const CommandLine line = Flags({"--config", path.c_str(), "--native-port", "2000"});
   ASSERT_FALSE(line.exit.has_value()) << line.text;
@@ -263,11 +245,11 @@ TEST(CommandLine, FlagsGoOverTheEnvironmentAndThatOverTheFile) {
   const TempDir dir;
   const std::string path = dir / "eddy.toml";
   FILE* file = fopen(path.c_str(), "w");
-  fputs("[doors]\nnative = 1000\nresp = 1001\nhttp = 1002\n", file);
+  fputs("[listeners]\nnative = 1000\nresp = 1001\nhttp = 1002\n", file);
   fclose(file);
   const CommandLine line =
       Flags({"--native-port", "3000"},
-            {"EDDY_DOORS_NATIVE=2000", "EDDY_DOORS_RESP=2001", "EDDY_CONFIG=" + path});
+            {"EDDY_LISTENERS_NATIVE=2000", "EDDY_LISTENERS_RESP=2001", "EDDY_CONFIG=" + path});
   ASSERT_FALSE(line.exit.has_value()) << line.text;
   EXPECT_EQ(line.config.native, 3000);
   EXPECT_EQ(line.config.resp, 2001);

@@ -42,7 +42,7 @@ host = "fd00::2"
 data_dir = "/var/lib/eddy"
 pid_file = "/run/eddyd.pid"
 
-[doors]
+[listeners]
 listen = "::"
 native = 1
 peer = 2
@@ -214,10 +214,10 @@ TEST(Config, NamesTheNearestSection) {
 }
 
 TEST(Config, SaysWhatAKeyTakesAndWhatWasFound) {
-  EXPECT_THAT(ErrorsOf("[doors]\nnative = \"7400\"\n"),
+  EXPECT_THAT(ErrorsOf("[listeners]\nnative = \"7400\"\n"),
               ElementsAre("eddy.toml:2:10: native: expected an integer within 0 to 65535, found "
                           "the string '7400'"));
-  EXPECT_THAT(ErrorsOf("[doors]\nnative = 70000\n"),
+  EXPECT_THAT(ErrorsOf("[listeners]\nnative = 70000\n"),
               ElementsAre("eddy.toml:2:10: native: expected an integer within 0 to 65535, found "
                           "the integer 70000"));
   EXPECT_THAT(ErrorsOf("[storage]\ndurability = true\n"),
@@ -228,16 +228,18 @@ TEST(Config, SaysWhatAKeyTakesAndWhatWasFound) {
   EXPECT_THAT(ErrorsOf("cluster = 1.5\n"),
               ElementsAre("eddy.toml:1:11: cluster: expected a string, found a number with a "
                           "fraction"));
-  EXPECT_THAT(ErrorsOf("doors = 3\n"),
-              ElementsAre("eddy.toml:1:9: expected [doors] to be a section, found the integer 3"));
+  EXPECT_THAT(
+      ErrorsOf("listeners = 3\n"),
+      ElementsAre("eddy.toml:1:13: expected [listeners] to be a section, found the integer 3"));
   EXPECT_THAT(ErrorsOf("[limits]\ndeadline_ms = -1\n"), ElementsAre(HasSubstr("the integer -1")));
 }
 
 TEST(Config, ListsAllMistakesOfAFileAtOnce) {
-  EXPECT_THAT(ErrorsOf("[doors]\nnative = \"x\"\n[log]\nlevel = \"loud\"\n[node]\nnme = \"n1\"\n"),
-              testing::UnorderedElementsAre(HasSubstr("eddy.toml:2:10: native"),
-                                            HasSubstr("eddy.toml:4:9: level"),
-                                            HasSubstr("eddy.toml:6:1: unknown key 'nme'")));
+  EXPECT_THAT(
+      ErrorsOf("[listeners]\nnative = \"x\"\n[log]\nlevel = \"loud\"\n[node]\nnme = \"n1\"\n"),
+      testing::UnorderedElementsAre(HasSubstr("eddy.toml:2:10: native"),
+                                    HasSubstr("eddy.toml:4:9: level"),
+                                    HasSubstr("eddy.toml:6:1: unknown key 'nme'")));
 }
 
 TEST(Config, SaysWhereTheSyntaxBreaks) {
@@ -323,7 +325,7 @@ TEST(Config, RefusesTwoSeedsOfOneNameOrOneAddress) {
 
 TEST(Config, RefusesTwoDoorsOnOnePort) {
   Config config;
-  ErrorsOf("[doors]\nnative = 7000\nresp = 7000\n", &config);
+  ErrorsOf("[listeners]\nnative = 7000\nresp = 7000\n", &config);
   EXPECT_THAT(FormatErrors(CompleteConfig(&config)),
               HasSubstr("the native and resp listeners have the same port 7000"));
 }
@@ -351,7 +353,7 @@ TEST(Config, OpensItsDoorsAtItsHostUnlessToldWhereToListen) {
   EXPECT_THAT(CompleteConfig(&config), IsEmpty());
   EXPECT_EQ(config.listen, "10.0.0.1");
   Config everywhere;
-  ErrorsOf("[node]\nhost = \"n1\"\n[doors]\nlisten = \"0.0.0.0\"\n", &everywhere);
+  ErrorsOf("[node]\nhost = \"n1\"\n[listeners]\nlisten = \"0.0.0.0\"\n", &everywhere);
   EXPECT_THAT(CompleteConfig(&everywhere), IsEmpty());
   EXPECT_EQ(everywhere.host, "n1");
   EXPECT_EQ(everywhere.listen, "0.0.0.0");
@@ -366,22 +368,10 @@ TEST(Config, RefusesAHostAtWhichNobodyCanReachTheNode) {
   }
 }
 
-TEST(Config, MergesCurrentAndFormerNames) {
-  Config config;
-  EXPECT_THAT(ErrorsOf("[listeners]\nnative = 1\n[doors]\nresp = 2\n[tls]\nca = 'a'\n", &config),
-              IsEmpty());
-  EXPECT_EQ(config.native, 1);
-  EXPECT_EQ(config.resp, 2);
-  EXPECT_EQ(config.tls_authority, "a");
-  EXPECT_THAT(ErrorsOf("[tls]\nauthority = 'b'\n", &config), IsEmpty());
-  EXPECT_EQ(config.tls_authority, "b");
-}
-
-TEST(Config, RefusesOneKeyUnderBothNames) {
-  EXPECT_THAT(ErrorsOf("[listeners]\nnative = 1\n[doors]\nnative = 2\n"),
-              ElementsAre(HasSubstr("keep only native in [listeners]")));
-  EXPECT_THAT(ErrorsOf("[tls]\nca = 'a'\nauthority = 'b'\n"),
-              ElementsAre(HasSubstr("keep only ca in [tls]")));
+TEST(Config, RefusesFormerNamesAndNamesTheirReplacements) {
+  EXPECT_THAT(ErrorsOf("[doors]\nnative = 2\n"),
+              ElementsAre(HasSubstr("rename it to 'listeners'")));
+  EXPECT_THAT(ErrorsOf("[tls]\nauthority = 'b'\n"), ElementsAre(HasSubstr("rename it to 'ca'")));
 }
 
 TEST(ConfigShow, EverySettingIsDescribed) {
@@ -423,8 +413,8 @@ ttl_ms = 1000
   EXPECT_EQ(value("", "cluster", "default"), "eddy");
   EXPECT_EQ(value("", "partitions", "value"), 256);
   EXPECT_EQ(value("node", "host", "value"), "127.0.0.1");
-  EXPECT_EQ(value("doors", "peer", "value"), 7401);
-  EXPECT_EQ(value("doors", "peer", "default"), nullptr);
+  EXPECT_EQ(value("listeners", "peer", "value"), 7401);
+  EXPECT_EQ(value("listeners", "peer", "default"), nullptr);
   EXPECT_EQ(value("storage", "memory_limit", "value"), "96MiB");
   EXPECT_EQ(value("storage", "durability", "value"), "os");
   EXPECT_EQ(value("limits", "deadline_ms", "value"), 2000);

@@ -37,7 +37,7 @@ class Bench(unittest.TestCase):
         self.assertEqual(os.listdir(self.folder), [], "the data is gone")
 
     def test_a_table_of_the_redis_door(self):
-        done = bench("--door", "resp", "--durability", "os", "--depth", "3", "--value-bytes", "10", "--op", "get", "--quiet",
+        done = bench("--listener", "resp", "--durability", "os", "--depth", "3", "--value-bytes", "10", "--op", "get", "--quiet",
                      "--no-redis", "--dir", self.folder, *SHORT)
         self.assertEqual(done.returncode, 0, done.stderr)
         head, _, row = done.stdout.splitlines()

@@ -444,7 +444,6 @@ void AddChangeCommands(Verb app) {
 
   const Verb found =
       cluster.Add("bootstrap", "Bootstrap a new cluster although some of its seeds are missing");
-  found.Alias("found");
   const auto sure = std::make_shared<bool>(false);
   found.Flag("--yes", sure.get(), "Do not ask for confirmation");
   found.Does([sure](const GlobalOptions& global) { return Found(global, *sure); });

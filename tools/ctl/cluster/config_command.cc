@@ -33,7 +33,7 @@ std::string KeyOf(const Json& setting) {
   return section.empty() ? key : section + "." + key;
 }
 
-// "listeners.native" for "doors.native".
+// "listeners.native" for "doors.native", which a node of the previous release reports.
 std::string WithCurrentNames(std::string_view setting) {
   const size_t dot = setting.find('.');
   if (dot == std::string_view::npos) return std::string(insight::CurrentName(setting));
@@ -44,8 +44,7 @@ std::string WithCurrentNames(std::string_view setting) {
 std::string ValueOf(const Json& value) { return value.is_null() ? "-" : value.dump(); }
 
 // Those whose name is the filter, or begins with it up to a dot; all without one.
-bool Chosen(const std::string& key, const std::string& typed) {
-  const std::string filter = WithCurrentNames(typed);
+bool Chosen(const std::string& key, const std::string& filter) {
   return filter.empty() || key == filter || key.starts_with(filter + ".") ||
          key.ends_with("." + filter);
 }
@@ -129,7 +128,7 @@ ExitCode Effective(const GlobalOptions& global, const EffectiveOptions& options)
       if (options.changed && setting.at("value") == setting.at("default")) continue;
       defaults[key] = setting.at("default");
       values[i][key] = setting.at("value");
-      settings[KeyOf(setting)] = setting.at("value");
+      settings[key] = setting.at("value");
     }
     nodes.push_back({{"name", members[i].name},
                      {"seeds", answers[i]->at("seeds")},

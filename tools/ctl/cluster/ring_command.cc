@@ -276,7 +276,6 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
 
 void AddRingCommand(Verb app) {
   const Verb ring = app.Add("ring", "Show the replicas of a key or of each partition");
-  ring.Alias("locate");
   const auto options = std::make_shared<RingOptions>();
   const Option key = ring.Take("KEY", &options->key, "The key; without one, summarise the ring");
   ring.Take("--bucket", &options->bucket, "The bucket [default]").Value("NAME");

@@ -428,7 +428,7 @@ void AddBenchCommand(Verb app) {
       "bench",
       "Benchmark a running cluster; each combination of the list options is one result line");
   const auto bench = std::make_shared<BenchOptions>();
-  TakeList(verb, "--listener,--door", &bench->doors,
+  TakeList(verb, "--listener", &bench->doors,
            "Protocols: native, resp [both; with --workload, --mix or --rate: native, or resp for "
            "scans]; standalone: the standalone port, or any Redis server, at --node HOST:PORT; "
            "floor: the eddy-floor baseline at --node; redis: the Redis "

@@ -71,10 +71,8 @@ spec:
             - {name: EDDY_NODE, value: "$(EDDY_NODE_HOST)"}
             {{- include "eddy.loginEnv" . | nindent 12 }}
             {{- range $variable, $value := .Values.env }}
-            {{- /* eddyd refuses a former name that contradicts a variable above. */}}
-            {{- $current := $variable | replace "EDDY_DOORS_" "EDDY_LISTENERS_" | replace "EDDY_TLS_AUTHORITY" "EDDY_TLS_CA" }}
             {{- /* toString would write a large number as 1e+06. */}}
-            - {name: {{ $current | quote }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}}
+            - {name: {{ $variable | quote }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}}
             {{- end }}
           ports:
             - {name: standalone, containerPort: 6379}

@@ -34,7 +34,7 @@ constexpr std::string_view kSentinelWithoutQuorum =
     "Sentinel";
 constexpr std::string_view kNoStandalonePort =
     "ERR no reachable node has a standalone port, to which Sentinel clients are directed: set "
-    "standalone = 6379 in [doors]";
+    "standalone = 6379 in [listeners]";
 
 using SentinelFields = std::vector<std::pair<std::string_view, std::string>>;
 

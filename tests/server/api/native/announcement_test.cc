@@ -55,7 +55,7 @@ TEST_F(AnnouncementTest, AllClientsGetTheAnnouncedAddressByDefault) {
 }
 
 TEST_F(AnnouncementTest, ClientsOnTheSameSubnetCanKeepTheInternalAddress) {
-  ASSERT_EQ(Configure("node.host = 'n1'\ndoors.listen = '::'\n"
+  ASSERT_EQ(Configure("node.host = 'n1'\nlisteners.listen = '::'\n"
                       "announce = { host = '127.0.0.1', resp = 17371, to = 'external' }"),
             "");
   for (const char* client :
@@ -69,9 +69,9 @@ TEST_F(AnnouncementTest, ClientsOnTheSameSubnetCanKeepTheInternalAddress) {
 }
 
 TEST_F(AnnouncementTest, ASingleNodeNamesAnAddressThatTheClientReaches) {
-  ASSERT_EQ(Configure("doors.listen = '172.18.0.5'"), "");
+  ASSERT_EQ(Configure("listeners.listen = '172.18.0.5'"), "");
   EXPECT_EQ(ToldTo("172.18.0.9:1"), "172.18.0.5:7379");
-  for (const char* everywhere : {"doors.listen = '0.0.0.0'", "node.host = '0.0.0.0'"}) {
+  for (const char* everywhere : {"listeners.listen = '0.0.0.0'", "node.host = '0.0.0.0'"}) {
     ASSERT_EQ(Configure(everywhere), "");
     EXPECT_EQ(ToldTo("127.0.0.1:1"), "127.0.0.1:7379");
     EXPECT_EQ(ToldTo("172.18.0.1:1"), "127.0.0.1:7379");
@@ -85,7 +85,7 @@ TEST_F(AnnouncementTest, RefusesToAnnounceWhatNoClientCanReach) {
   EXPECT_THAT(Configure("announce.host = '0.0.0.0'"), HasSubstr("clients cannot connect"));
   EXPECT_THAT(Configure("announce.host = 'db.example:6379'"), HasSubstr("without a port"));
   EXPECT_THAT(Configure("announce.host = 'two words'"), HasSubstr("host name or address"));
-  EXPECT_THAT(Configure("doors.resp = 0\nannounce.resp = 6379"), HasSubstr("is disabled"));
+  EXPECT_THAT(Configure("listeners.resp = 0\nannounce.resp = 6379"), HasSubstr("is disabled"));
   EXPECT_EQ(Configure("announce.host = 'fd00::5'"), "");
 }
 

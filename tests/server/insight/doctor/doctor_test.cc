@@ -257,7 +257,7 @@ TEST(Doctor, NamesDoorsThatAskNobodyWhoHeIsUnlessTheyAreMeantTo) {
   EXPECT_THAT(said, HasSubstr("can act as a node"));
   EXPECT_EQ(worst, Weight::kWarning);
   for (NodeFacts& node : nodes) {
-    (*node.config)["settings"].push_back(Setting("doors", "insecure", true));
+    (*node.config)["settings"].push_back(Setting("listeners", "insecure", true));
   }
   EXPECT_THAT(Diagnose(nodes, "1.2").back().text, HasSubstr("To require a login"));
   EXPECT_THAT(Complaints(nodes, "access"), IsEmpty());

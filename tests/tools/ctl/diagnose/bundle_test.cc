@@ -26,7 +26,7 @@ TEST(Bundle, SecretsAreRemovedWhereverTheyStand) {
                {"nested", {{{"Token", {1, 2}}}, {{"host", "h"}}}},
                {"settings",
                 {{{"section", "tls"}, {"key", "private_key"}, {"value", "/etc/key"}},
-                 {{"section", "doors"}, {"key", "http"}, {"value", 7480}}}}};
+                 {{"section", "listeners"}, {"key", "http"}, {"value", 7480}}}}};
   RemoveSecrets(&json);
   EXPECT_EQ(json["admin_password"], "(removed)");
   EXPECT_EQ(json["nested"][0]["Token"], "(removed)");
