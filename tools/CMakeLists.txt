@@ -27,7 +27,7 @@ eddy_library(eddy_tools
           backup/restore/rewound_nodes.cc
           backup/catalog/backup_marks.cc backup/catalog/backup_notes.cc backup/catalog/bucket_sources.cc
           backup/catalog/cluster_lineage.cc
-          backup/export/shown_values.cc backup/export/text_decoder.cc
+          backup/export/shown_values.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
           chaos/chaos_availability.cc chaos/chaos_carts.cc chaos/chaos_probes.cc

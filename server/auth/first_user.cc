@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text/text_decoder.h"
 #include "server/auth/acl/hashed/typed_rules.h"
 #include "server/auth/authority.h"
 
@@ -33,9 +34,12 @@ Status FirstUser::Load(const Config& config) {
                 "name in [first_user] must be printable ASCII without spaces");
   }
   std::ifstream file(config.first_password_file);
-  std::string password;
-  std::getline(file, password);
-  if (password.ends_with('\r')) password.pop_back();
+  const auto read = ReadFirstLine(&file);
+  if (!read) {
+    return Fail(read.error().code,
+                fmt::format("{}: {}", config.first_password_file, read.error().text));
+  }
+  const std::string& password = *read;
   if (password.empty()) {
     return Fail(
         Code::kInvalidArgument,

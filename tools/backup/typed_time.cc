@@ -6,7 +6,6 @@
 #include <ctime>
 #include <initializer_list>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -43,17 +42,38 @@ constexpr auto kNamedZones = std::to_array<NamedZone>(
      {"cdt", -300},  {"mst", -420}, {"mdt", -360}, {"pst", -480}, {"pdt", -420}, {"akst", -540},
      {"akdt", -480}, {"hst", -600}, {"cst", -360}, {"cst", 480},  {"ist", 330},  {"ist", 120},
      {"ist", 60},    {"ast", -240}, {"ast", 180}});
-constexpr auto kMonthNames =
-    std::to_array<std::string_view>({"january", "february", "march", "april", "may", "june", "july",
-                                     "august", "september", "october", "november", "december"});
-constexpr auto kWeekdayNames = std::to_array<std::string_view>(
-    {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"});
 
-// The parts of a date and a time, in whichever order they were written.
+// How programs write a time, as formats of strptime: what precedes the time of day, and what follows
+// it and its zone. The first form that reads the whole text is used.
+struct TimeForm {
+  enum class Clock : uint8_t { kWithColons, kDigitsOnly, kNone };
+
+  const char* before = "";
+  const char* after = "";
+  Clock clock = Clock::kWithColons;
+};
+constexpr auto kTimeForms = std::to_array<TimeForm>({
+    {"%Y-%m-%dt"},
+    {"%Y-%m-%d"},
+    {"%Y-%m-%d", "", TimeForm::Clock::kNone},
+    {"%Y%m%dt", "", TimeForm::Clock::kDigitsOnly},
+    {"%a %b %d", "%Y"},  // date, in several locales
+    {"%a %d %b %Y"},
+    {"%a %d %b", "%Y"},
+    {"%a, %d %b %Y"},  // HTTP
+    {"%d/%b/%Y:"},     // nginx
+    {"[%d/%b/%Y:", "]"},
+    {"%Y/%m/%d"},  // Go
+    {"%d %b %Y"},  // Redis
+    {"%b %d"},     // syslog
+    {"today"},
+    {"yesterday"},
+    {""},
+});
+
 struct TimeFields {
   std::optional<int64_t> year, month, day, weekday, days_ago, second_of_day, offset;
   std::string_view zone;
-  bool may_swap = false;  // the month and the day
 };
 
 // Each of its public functions reads the whole text, which is in lower case, as one form.
@@ -87,139 +107,82 @@ class TimeScanner {
     return IfAtEnd(now);
   }
 
-  std::optional<TimeFields> DateAndTime() {
-    SkipRedisProcess();
-    for (SkipAll(kSeparators); ok_ && !rest_.empty(); SkipAll(kSeparators)) {
-      // Go adds its monotonic clock, and JavaScript and Java the zone's long name.
-      if (fields_.offset && Skip({"m=", "(", "["})) break;
-      if (Skip({"["})) continue;
-      if (CountDigits() > 0) {
-        NumericField();
-      } else if (fields_.second_of_day && (rest_.front() == '+' || rest_.front() == '-')) {
-        Set(&fields_.offset, Offset());
-      } else if (!Skip({"-"})) {
-        WordField();
-      }
+  std::optional<TimeFields> DateAndTime(const TimeForm& form) {
+    const std::optional<std::tm> date = Read(form.before);
+    if (!date) return std::nullopt;
+    TimeFields fields;
+    if (form.clock != TimeForm::Clock::kNone) fields.second_of_day = TimeOfDay(form.clock);
+    Zone(&fields);
+    const std::optional<std::tm> end = Read(form.after);
+    SkipAll(" ");
+    if (!ok_ || !end || !rest_.empty()) return std::nullopt;
+    const std::string_view before = form.before;
+    if (before.contains("%Y")) fields.year = date->tm_year + 1900;
+    if (std::string_view(form.after).contains("%Y")) fields.year = end->tm_year + 1900;
+    if (before.contains("%a")) fields.weekday = date->tm_wday;
+    if (before.contains("%d")) {
+      fields.month = date->tm_mon + 1;
+      fields.day = date->tm_mday;
+    } else if (!before.empty()) {
+      fields.days_ago = before == "today" ? 0 : 1;
     }
-    const bool has_date = fields_.month && fields_.day && !fields_.days_ago;
-    const bool has_no_date = !fields_.year && !fields_.month && !fields_.day && !fields_.weekday;
-    if (!ok_ || !(has_date || (has_no_date && fields_.second_of_day))) return std::nullopt;
-    return fields_;
+    return fields;
   }
+
+  // Whether it begins with a date such as 03/01/2026.
+  bool HasSlashedDate() { return Read("%d/%d/%Y").has_value(); }
 
  private:
   static constexpr std::string_view kDecimals = "0123456789";
-  static constexpr std::string_view kSeparators = " \t\n,/]\"";
 
-  void Set(std::optional<int64_t>* field, int64_t value) {
-    if (std::exchange(*field, value)) ok_ = false;
+  // Moves on only if the text matches.
+  std::optional<std::tm> Read(const char* format) {
+    const std::string text(rest_);
+    std::tm fields = {};
+    const char* const end = ::strptime(text.c_str(), format, &fields);
+    if (end == nullptr) return std::nullopt;
+    rest_.remove_prefix(static_cast<size_t>(end - text.c_str()));
+    return fields;
   }
 
-  // Such as "4711:M ".
-  void SkipRedisProcess() {
-    TimeScanner ahead = *this;
-    ahead.SkipAll(kDecimals);
-    if (ahead.Skip({":m ", ":s ", ":c ", ":x "})) rest_ = ahead.rest_;
-  }
-
-  void NumericField() {
-    const size_t digits = CountDigits();
-    const std::string_view next = rest_.substr(digits, 2);
-    const bool begins_date = !fields_.month && next.size() == 2 &&
-                             std::string_view("-/.").contains(next[0]) &&
-                             kDecimals.contains(next[1]);
-    TimeScanner ahead(rest_.substr(digits));
-    if (digits == 8 && (next.starts_with('t') || (next.size() == 2 && next[0] == ' '))) {
-      Set(&fields_.year, Number(4));
-      Set(&fields_.month, Number(2));
-      Set(&fields_.day, Number(2));
-    } else if (begins_date) {
-      NumericDate();
-    } else if (digits == 4 && !fields_.year) {
-      Set(&fields_.year, Number(4));
-      Skip({":"});
-    } else if (digits > 2 ? fields_.day || fields_.days_ago
-                          : next.starts_with(':') || ahead.Skip({"am", "pm"})) {
-      TimeOfDay();
-    } else {
-      Set(&fields_.day, UpToTwoDigits());
-      Skip({".", "st", "nd", "rd", "th"});
+  // Reads the digits and colons that come next as one of these formats, and returns seconds.
+  int64_t ClockIn(std::initializer_list<const char*> formats) {
+    const std::string_view digits = Take("0123456789:");
+    // strptime would take 10:4 for 10:04.
+    const bool is_cut_off = digits.size() > 2 && digits[digits.size() - 2] == ':';
+    for (const char* const format : formats) {
+      TimeScanner clock(digits);
+      const std::optional<std::tm> read = clock.Read(format);
+      if (!read || !clock.rest_.empty() || is_cut_off) continue;
+      return (int64_t{read->tm_hour} * 60 + read->tm_min) * 60 + read->tm_sec;
     }
+    ok_ = false;
+    return 0;
   }
 
-  void NumericDate() {
-    const bool begins_with_year = CountDigits() == 4;
-    int64_t first = begins_with_year ? Number(4) : UpToTwoDigits();
-    const std::string_view separator = rest_.substr(0, 1);
-    Skip({separator});
-    int64_t month = UpToTwoDigits();
-    if (!Skip({separator})) ok_ = false;
-    // With dots, the day comes first in every country.
-    if (!begins_with_year && separator != ".") {
-      if (month > 12) std::swap(first, month);
-      fields_.may_swap = first <= 12 && first != month;
-    }
-    Set(&fields_.month, month);
-    Set(&fields_.day, begins_with_year ? UpToTwoDigits() : first);
-    Set(&fields_.year, begins_with_year ? first : Number(4));
-  }
-
-  void TimeOfDay() {
+  int64_t TimeOfDay(TimeForm::Clock clock) {
     constexpr int64_t kNoon = kTypedDaySeconds / 2;
-    int64_t second = Hours();
-    if (Skip({":"}) || CountDigits() > 0) second += TwoDigitsBelow(60) * 60;
-    if (Skip({":"}) || CountDigits() > 0) {
-      second += TwoDigitsBelow(60);
-      SkipFraction();
-    }
     SkipAll(" ");
-    const bool is_afternoon = Skip({"pm", "p.m."});
-    if (is_afternoon || Skip({"am", "a.m."})) {
-      if (second < 3600 || second >= kNoon + 3600) ok_ = false;
-      second = second % kNoon + (is_afternoon ? kNoon : 0);
-    }
-    Set(&fields_.second_of_day, second);
+    const int64_t second = clock == TimeForm::Clock::kDigitsOnly ? ClockIn({"%H%M%S", "%H%M"})
+                                                                 : ClockIn({"%H:%M:%S", "%H:%M"});
+    SkipFraction();
+    SkipAll(" ");
+    const bool is_afternoon = Skip({"pm"});
+    if (!is_afternoon && !Skip({"am"})) return second;
+    if (second < 3600 || second >= kNoon + 3600) ok_ = false;
+    return second % kNoon + (is_afternoon ? kNoon : 0);
   }
-
-  void WordField() {
-    const std::string_view word =
-        rest_.substr(0, rest_.find_first_not_of("abcdefghijklmnopqrstuvwxyz"));
-    rest_.remove_prefix(word.size());
-    const auto is_meant = [word](std::string_view name) {
-      return word.size() >= 3 && name.starts_with(word);
-    };
-    const auto month = std::ranges::find_if(kMonthNames, is_meant) - kMonthNames.begin();
-    const auto weekday = std::ranges::find_if(kWeekdayNames, is_meant) - kWeekdayNames.begin();
-    if (month < std::ssize(kMonthNames)) return Set(&fields_.month, month + 1);
-    if (weekday < std::ssize(kWeekdayNames)) return Set(&fields_.weekday, weekday);
-    if (word == "today" || word == "yesterday")
-      return Set(&fields_.days_ago, word == "today" ? 0 : 1);
-    if (word == "z") return Set(&fields_.offset, 0);
-    if ((word == "t" || word == "at") && !rest_.empty()) return;
-    const bool may_be_zone =
-        word.size() >= 2 && word.size() <= 5 && (fields_.second_of_day || fields_.year);
-    // An offset counts only from UTC.
-    const bool has_offset = rest_.starts_with('+') || rest_.starts_with('-');
-    if (!may_be_zone || !fields_.zone.empty() || (has_offset && word != "utc" && word != "gmt"))
-      ok_ = false;
-    fields_.zone = word;
-  }
-
-  int64_t UpToTwoDigits() {
-    if (CountDigits() > 2) ok_ = false;
-    return Number(std::clamp<size_t>(CountDigits(), 1, 2));
-  }
-
-  // In seconds.
-  int64_t Hours() { return (CountDigits() == 1 ? Number(1) : TwoDigitsBelow(24)) * 3600; }
 
   // "utc+2" is ahead of UTC, as people mean it, although TZ has the opposite sign.
-  int64_t Offset() {
+  void Zone(TimeFields* fields) {
+    SkipAll(" ");
+    fields->zone = Take("abcdefghijklmnopqrstuvwxyz");
+    if (fields->zone == "z") fields->offset = 0;
     const int64_t sign = rest_.starts_with('-') ? -1 : 1;
-    if (!Skip({"+", "-"})) ok_ = false;
-    int64_t offset = Hours();
-    if (Skip({":"}) || CountDigits() > 0) offset += TwoDigitsBelow(60) * 60;
-    return sign * offset;
+    const bool is_from_utc = fields->zone.empty() || fields->zone == "utc" || fields->zone == "gmt";
+    if (is_from_utc && fields->second_of_day && Skip({"+", "-"})) {
+      fields->offset = sign * ClockIn({"%H:%M", "%H%M", "%H"});
+    }
   }
 
   int64_t Unit() {
@@ -239,12 +202,6 @@ class TimeScanner {
     return number;
   }
 
-  int64_t TwoDigitsBelow(int64_t limit) {
-    const int64_t number = Number(2);
-    if (number >= limit) ok_ = false;
-    return number;
-  }
-
   // Skips the first of these words that comes next.
   bool Skip(std::initializer_list<std::string_view> words) {
     const auto* found =
@@ -254,9 +211,12 @@ class TimeScanner {
   }
 
   size_t CountDigits() const { return std::min(rest_.find_first_not_of(kDecimals), rest_.size()); }
-  void SkipAll(std::string_view characters) {
-    rest_.remove_prefix(std::min(rest_.find_first_not_of(characters), rest_.size()));
+  std::string_view Take(std::string_view characters) {
+    const std::string_view taken = rest_.substr(0, rest_.find_first_not_of(characters));
+    rest_.remove_prefix(taken.size());
+    return taken;
   }
+  void SkipAll(std::string_view characters) { Take(characters); }
   void SkipFraction() {
     if (Skip({".", ","})) SkipAll(kDecimals);
   }
@@ -267,7 +227,6 @@ class TimeScanner {
 
   std::string_view rest_;
   bool ok_ = true;
-  TimeFields fields_;
 };
 
 int64_t OffsetOfReadingAt(const ClockReading& reading, int64_t second) {
@@ -336,10 +295,6 @@ std::unexpected<Error> AmbiguousTime(std::string_view text, const std::string& w
 // In days since 1970. Requires a month and a day.
 Result<int64_t> DayOfFields(const TimeFields& fields, std::string_view text, int64_t now) {
   namespace chrono = std::chrono;
-  if (fields.may_swap) {
-    return AmbiguousTime(text, fmt::format("write {0}-{1:02}-{2:02} or {0}-{2:02}-{1:02}",
-                                           *fields.year, *fields.month, *fields.day));
-  }
   // Some zones have that day already.
   const chrono::year_month_day tomorrow{chrono::sys_days(chrono::days(now / kTypedDaySeconds + 1))};
   const chrono::year year =
@@ -407,8 +362,13 @@ Result<uint64_t> SecondOfFields(const TimeFields& fields, std::string_view text,
 Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now) {
   const std::string lower = LowerCase(text);
   const auto second_now = static_cast<int64_t>(UnixSecondOf(now));
-  if (const auto fields = TimeScanner(lower).DateAndTime()) {
-    return SecondOfFields(*fields, text, second_now);
+  for (const TimeForm& form : kTimeForms) {
+    const auto fields = TimeScanner(lower).DateAndTime(form);
+    if (fields) return SecondOfFields(*fields, text, second_now);
+  }
+  if (TimeScanner(lower).HasSlashedDate()) {
+    return AmbiguousTime(
+        text, "countries differ in the order of day and month. Write the date as YYYY-MM-DD");
   }
   auto second = TimeScanner(lower).UnixTime();
   if (!second) second = TimeScanner(lower).Before(second_now);

@@ -10,7 +10,7 @@
 
 namespace eddy::tools {
 
-// Returns Unix seconds, and drops any fraction. Accepts:
+// Returns Unix seconds, and drops any fraction. Accepts these forms, and no other order of fields:
 //
 //   2026-03-01T10:41:55Z, 2026-03-01 11:41+01:00, 20260301T104155.000Z, 2026-03-01 10:41:55 UTC
 //   10:41 (the latest in the past), today 9:41:55, yesterday 10:41 UTC+2

@@ -22,6 +22,7 @@
 #include "base/text/figures.h"
 #include "base/text/nearest.h"
 #include "base/text/text.h"
+#include "base/text/text_decoder.h"
 #include "base/version.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
@@ -51,11 +52,14 @@ For the options of one command: eddyctl help COMMAND)";
 
 Status ReadPassword(const std::string& file, std::string* password) {
   std::ifstream lines(file);
-  if (!std::getline(lines, *password)) {
+  const bool is_empty = lines.peek() == std::ifstream::traits_type::eof();
+  auto line = ReadFirstLine(&lines);
+  if (!line) return Fail(line.error().code, fmt::format("{}: {}", Quoted(file), line.error().text));
+  if (is_empty) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("cannot read {}, or it is empty", Quoted(file)));
   }
-  if (password->ends_with('\r')) password->pop_back();
+  *password = *std::move(line);
   return {};
 }
 

@@ -39,25 +39,13 @@ std::string DataTypeIn(const Headers& headers) {
   return type->second.substr(0, type->second.find(';')).substr(kApplication.size());
 }
 
-// Riak passes on any bytes, and HTTP libraries write headers in Latin-1.
-std::string RiakHeaderAsUtf8(const std::string& text) {
-  if (IsUtf8(text)) return text;
-  std::string converted;
-  for (const char each : text) {
-    const auto code = static_cast<unsigned char>(each);
-    if (code >= 0x80) converted += static_cast<char>(0xc0 | code >> 6);
-    converted += code >= 0x80 ? static_cast<char>(0x80 | (code & 0x3f)) : each;
-  }
-  return converted;
-}
-
 lattice::Metadata RiakMetadata(const Headers& headers) {
   constexpr std::string_view kPrefix = "x-riak-meta-";
   lattice::Metadata::Fields fields;
   for (const auto& [name, value] : headers) {
-    if (name == "content-type") fields.content_type = RiakHeaderAsUtf8(value);
+    if (name == "content-type") fields.content_type = value;
     if (!name.starts_with(kPrefix)) continue;
-    fields.entries[name.substr(kPrefix.size())] = RiakHeaderAsUtf8(value);
+    fields.entries[name.substr(kPrefix.size())] = value;
   }
   return lattice::Metadata(fields);
 }

@@ -194,12 +194,6 @@ class AwsSettingsTest(unittest.TestCase):
         for name in ("use_fips_endpoint", "regoin", "s3.max_bandwidth", "AWS_RETRY_MODE"):
             self.assertEqual(self.said.count(name), 1, self.said)
 
-    def test_a_command_that_needs_a_shell_still_gets_one(self):
-        for command in ("~/login", "$HOME/login", f"{self.home}/login | cat"):
-            self.set_up(f"credential_process = {command}\n")
-            self.assertEqual(self.ask_eddy(), [("S3", "process0", None)])
-            self.assertIn("runs in a shell", self.said)
-
 
 if __name__ == "__main__":
     unittest.main()

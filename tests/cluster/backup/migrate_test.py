@@ -383,7 +383,7 @@ class RiakTest(Importing):
             body = b"".join(b"\r\n--x\r\n%s\r\n\r\napples" % head for head in heads) + b"\r\n--x--\r\n"
             return lambda riak, _: riak.answer(300, "multipart/mixed; boundary=x", body)
 
-        Riak.buckets = {"described": {"k": siblings(b"Content-Type: text/plain\r\nX-Riak-Meta-Owner: J\xfcrgen", b"Content-Type: text/css"),
+        Riak.buckets = {"described": {"k": siblings(b"Content-Type: text/plain\r\nX-Riak-Meta-Owner: J\xc3\xbcrgen", b"Content-Type: text/css"),
                                       "too much": siblings(b"X-Riak-Meta-Notes: " + b"x" * 3000)}}
         url = self.serve()
         self.assertIn("metadata=true", self.import_from(url, "--into", "plain")["warnings"][0])

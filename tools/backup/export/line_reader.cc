@@ -14,6 +14,27 @@
 
 namespace eddy::tools {
 
+namespace {
+
+// Otherwise each "line" of an archive would be reported as malformed.
+Status CheckIsUnpacked(std::string_view first_bytes) {
+  // The first bytes of each format, and the command that unpacks it to standard output.
+  constexpr std::pair<std::string_view, std::string_view> kArchives[] = {
+      {"\x1f\x8b", "zcat"}, {"\x28\xb5\x2f\xfd", "zstdcat"}, {"\xfd\x37zX", "xzcat"},
+      {"BZh9", "bzcat"},    {"PK\x03\x04", "unzip -p"},
+  };
+  for (const auto& [magic, unpack] : kArchives) {
+    if (!first_bytes.starts_with(magic)) continue;
+    return Fail(Code::kInvalidArgument,
+                fmt::format("it is compressed: unpack it, or pipe it in with '{} FILE |' and name "
+                            "- as the file",
+                            unpack));
+  }
+  return {};
+}
+
+}  // namespace
+
 Result<LineReader> LineReader::Open(const std::string& path, size_t line_bytes_max, Content content,
                                     std::string begun) {
   if (path == "-") {
@@ -111,7 +132,9 @@ Result<LineReader::State> LineReader::Read() {
   if (!decoder_) return State::kMore;
   const std::string bytes = buffer_.substr(size);
   buffer_.resize(size);
-  if (const Status text = decoder_->Add(bytes, at_end_, &buffer_); !text) {
+  Status text = lines_ == 0 && size == 0 ? CheckIsUnpacked(bytes) : Status();
+  if (text) text = decoder_->Add(bytes, at_end_, &buffer_);
+  if (!text) {
     return Fail(text.error().code, fmt::format("cannot read {}: {}", name_, text.error().text));
   }
   return State::kMore;

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "tools/backup/export/text_decoder.h"
+#include "base/text/text_decoder.h"
 
 namespace eddy::tools {
 
@@ -19,7 +19,7 @@ class LineReader {
     std::string text;     // without its newline
   };
   enum class State { kMore, kWaiting, kEnd };
-  // kText: the lines are UTF-8, whatever of tools/backup/export/text_decoder.h the file is.
+  // kText: the lines are UTF-8, whatever of base/text/text_decoder.h the file is.
   enum class Content { kBytes, kText };
 
   // "-" is standard input. `begun`: what was read of a pipe already. kIo when it cannot be opened.

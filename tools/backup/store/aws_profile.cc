@@ -14,7 +14,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/text.h"
-#include "tools/backup/export/text_decoder.h"
+#include "base/text/text_decoder.h"
 #include "tools/ctl/shell.h"
 
 namespace eddy::tools {
@@ -103,11 +103,6 @@ Result<std::string> AwsFileText(const std::string& path, const std::ifstream& fi
     return Fail(Code::kInvalidArgument, fmt::format("{}: {}", path, decoded.error().text));
   }
   std::ranges::replace(text, '\r', '\n');
-  constexpr std::string_view kNoBreakSpace = "\xc2\xa0";  // in text that was copied from a web page
-  for (size_t at = text.find(kNoBreakSpace); at != std::string::npos;
-       at = text.find(kNoBreakSpace, at)) {
-    text.replace(at, kNoBreakSpace.size(), " ");
-  }
   return text;
 }
 
@@ -171,18 +166,6 @@ AwsSections ParseAwsSections(const std::string& text, bool is_config) {
   return sections;
 }
 
-// AWS's tools use no shell. But version 0.5 did, so a command that makes sense only with one still
-// gets it.
-bool NeedsShell(const std::vector<std::string>& words) {
-  const auto is_for_shell = [](const std::string& word) {
-    return word == "|" || word == "||" || word == "&&" || word == "<" || word.starts_with("2>") ||
-           word.starts_with("~/") || word.starts_with("$HOME/");
-  };
-  const std::string& program = words.front();
-  return program.contains('$') || BeginsAwsSetting(program) ||
-         std::ranges::any_of(words, is_for_shell);
-}
-
 Result<AwsLogin> LoginByProcess(const std::string& profile, const std::string& command) {
   auto words = SplitWords(command);
   if (!words || words->empty()) {
@@ -191,8 +174,6 @@ Result<AwsLogin> LoginByProcess(const std::string& profile, const std::string& c
                             "its quotes and backslashes",
                             Quoted(profile)));
   }
-  if (NeedsShell(*words))
-    return AwsLogin{.process = {"/bin/sh", "-c", command}, .uses_shell = true};
   return AwsLogin{.process = *std::move(words)};
 }
 
@@ -407,8 +388,7 @@ Result<AwsLogin> AwsProfile::RoleLogin(const std::string& profile,
   return login;
 }
 
-std::vector<std::string> AwsProfile::Warnings(const AwsLogin& login,
-                                              const EnvironmentLookup& environment) const {
+std::vector<std::string> AwsProfile::Warnings(const EnvironmentLookup& environment) const {
   std::vector<std::string> warnings;
   std::set<std::string> ignored;
   for (const File* const file : {&config_, &credentials_}) {
@@ -436,11 +416,6 @@ std::vector<std::string> AwsProfile::Warnings(const AwsLogin& login,
   if (name_ != "default" && !Has(name_))
     warnings.push_back(
         fmt::format("eddyctl ignores the AWS profile {}, which does not exist", Quoted(name_)));
-  if (login.uses_shell) {
-    warnings.emplace_back(
-        "the credential_process of the AWS profile runs in a shell, which AWS's tools would not "
-        "use: write it as sh -c '...'");
-  }
   return warnings;
 }
 

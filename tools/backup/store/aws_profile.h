@@ -40,7 +40,6 @@ struct AwsLogin {
   AwsCredentials keys = {};
   std::vector<std::string> process =
       {};                        // a program that prints the keys instead, and its arguments
-  bool uses_shell = false;       // for that process
   std::vector<Role> roles = {};  // each is assumed with the credentials of the step before
 };
 
@@ -57,9 +56,8 @@ class AwsProfile {
   std::string EndpointOf(const std::string& service) const;
   // As in AWS's tools, the variables come first unless Load was given a name.
   [[nodiscard]] Result<AwsLogin> Login(const EnvironmentLookup& environment) const;
-  // Sentences about the settings and files that have no effect, or another than in AWS's tools.
-  std::vector<std::string> Warnings(const AwsLogin& login,
-                                    const EnvironmentLookup& environment) const;
+  // Sentences about the settings and files that have no effect.
+  std::vector<std::string> Warnings(const EnvironmentLookup& environment) const;
 
  private:
   using Section = std::map<std::string, std::string>;

@@ -185,7 +185,7 @@ Result<S3Config> MakeS3Config(std::string_view url, std::string endpoint,
   if (!profile) return std::unexpected(profile.error());
   const auto login = profile->Login(environment);
   if (!login) return std::unexpected(login.error());
-  config.warnings = profile->Warnings(*login, environment);
+  config.warnings = profile->Warnings(environment);
   config.ca_bundle = environment("AWS_CA_BUNDLE");
   if (config.ca_bundle.empty()) config.ca_bundle = profile->Get("ca_bundle");
   config.region = FirstVariable(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});

@@ -71,12 +71,12 @@ TEST(JsonReader, ReadsTheSameObjectsFromEveryLayout) {
   EXPECT_THAT(Read("[]\n").objects, IsEmpty());
 }
 
-TEST(JsonReader, ReadsEveryEncodingThatItsFirstBytesTell) {
+TEST(JsonReader, AByteOrderMarkDecidesTheEncoding) {
   EXPECT_THAT(Read("\xef\xbb\xbf" + kLines).objects, kBoth);
   EXPECT_THAT(Read(kLines + "\xef\xbb\xbf" + kLines).objects.size(), 4U) << "one behind the other";
   for (const bool big : {false, true}) {
-    for (const bool mark : {false, true})
-      EXPECT_THAT(Read(Utf16(kLines, big, mark)).objects, kBoth);
+    EXPECT_THAT(Read(Utf16(kLines, big, true)).objects, kBoth);
+    EXPECT_THAT(Read(Utf16(kLines, big, false)).error, HasSubstr("line 1 is not UTF-8"));
   }
   using std::string_literals::operator""s;
   // A character of one unit, and one of two.
@@ -84,6 +84,7 @@ TEST(JsonReader, ReadsEveryEncodingThatItsFirstBytesTell) {
               ElementsAre("{\"\u00fc\U0001f600\":1}"));
   EXPECT_THAT(Read("\xff\xfe\0\0{\0\0\0"s).error, HasSubstr("UTF-32"));
   EXPECT_THAT(Read("\xff\xfe{\0\0\xdc"s).error, HasSubstr("save it as UTF-8"));
+  EXPECT_THAT(Read("\x1f\x8b\x08\0"s).error, HasSubstr("zcat"));
 }
 
 TEST(JsonReader, AWrongLineAmongLinesIsGivenAsItIs) {

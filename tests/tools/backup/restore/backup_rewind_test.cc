@@ -21,6 +21,7 @@
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
 #include "storage/records/record_codec.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/covered_times.h"
@@ -296,16 +297,15 @@ TEST(TypedTime, ReadsWhatProgramsPrintOrNamesTheAmbiguity) {
        {"Sun Mar  1 10:41:00 UTC 2026", "Sun Mar  1 11:41:00 AM CET 2026",
         "Sun Mar  1 13:41:00 +03 2026", "Sun 01 Mar 2026 07:41:00 PM JST",
         "Sun, 01 Mar 2026 10:41:00 GMT", "[01/Mar/2026:11:41:00 +0100]", "2026/03/01 10:41:00 UTC",
-        "Mar  1 10:41:00 UTC", "4711:M 01 Mar 2026 10:41:00.123 UTC",
-        "2026-03-01 11:41:00.5 +0100 CET m=+0.01",
-        "Sun Mar 01 2026 11:41:00 GMT+0100 (Central European Standard Time)",
-        "01-Mar-2026 10:41:00 UTC", "1.3.2026 10:41Z", "2/28/2026 11:41 PM -11", "12:41 am HST",
-        "1.5h ago", "-90m", "now-1h30m", "1772361660000000000"}) {
+        "Mar  1 10:41:00 UTC", "01 Mar 2026 10:41:00.123 UTC", "01/Mar/2026:10:41:00 +0000",
+        "Sun  1 Mar 10:41:00 GMT 2026", "12:41 am HST", "1.5h ago", "-90m", "now-1h30m",
+        "1772361660000000000"}) {
     EXPECT_EQ(read(text), "2026-03-01T10:41:00Z") << text;
   }
   EXPECT_EQ(read("2026-03-01 UTC"), "2026-03-01T00:00:00Z");
   EXPECT_EQ(read("Dec 31 23:00:00 UTC"), "2025-12-31T23:00:00Z");
-  for (const char* text : {"03/01/2026 10:41", "Mon Mar 1 10:41:00 UTC 2026", "10:41 XYZ"}) {
+  for (const char* text :
+       {"03/01/2026 10:41", "2/28/2026", "Mon Mar 1 10:41:00 UTC 2026", "10:41 XYZ"}) {
     EXPECT_THAT(read(text), ::testing::HasSubstr("is ambiguous"));
   }
 }

@@ -110,9 +110,9 @@ TEST(S3Config, ReadsProfilesAsEditorsSaveThemAndPeopleTypeThem) {
   const std::string plain = "[default]\r\nregion = eu-test-1\r\n";
   std::string utf16 = "\xff\xfe";
   for (const char c : plain) utf16 += {c, '\0'};
-  for (const std::string& text : std::vector<std::string>{
-           "\xef\xbb\xbf" + plain, utf16, "[default]\rregion\xc2\xa0= eu-test-1",
-           "[default] ; ours\nregion = \"eu-test-1\"  # near"}) {
+  for (const std::string& text :
+       std::vector<std::string>{"\xef\xbb\xbf" + plain, utf16, "[default]\rregion = eu-test-1",
+                                "[default] ; ours\nregion = \"eu-test-1\"  # near"}) {
     std::ofstream(directory / "config") << text;
     EXPECT_EQ(AwsProfile::Load("", environment).value().Get("region"), "eu-test-1") << text;
   }
