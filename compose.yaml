@@ -13,12 +13,9 @@
 x-environment: &environment
   EDDY_SEEDS: n1@node1:7401/z1,n2@node2:7401/z2,n3@node3:7401/z3
   EDDY_CLUSTER: local
-  EDDY_BOOTSTRAP_DATABASES: linearizable
-  EDDY_BOOTSTRAP_FAILOVER: vote
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   EDDY_LISTENERS_STANDALONE: 6379
   EDDY_LISTENERS_INSECURE: "true"
-  EDDY_LISTENERS_CHECK_HOST: "true"  # or a web page could reach the published ports through your browser
   EDDY_LOG_FORMAT: text
   TMPDIR: /var/lib/eddy  # for eddyctl, because the root file system is read-only
   # Clients on the host are told the published ports, because macOS and Windows cannot reach a container's address.

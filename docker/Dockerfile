@@ -15,6 +15,7 @@ RUN apt-get update \
  && useradd --system --uid 7400 --user-group --no-create-home --shell /usr/sbin/nologin eddy \
  && install -d -o eddy -g eddy /var/lib/eddy /var/lib/eddy/data /etc/eddy/ca /etc/eddy/secrets /backups /backup-key /reports
 # Others reach a node by its name. It listens on all IPv4 and IPv6 addresses, because a container may get another one.
+# So it starts only with a login and certificates, or with EDDY_LISTENERS_INSECURE=true.
 ENV EDDY_NODE_DATA_DIR=/var/lib/eddy/data \
     EDDY_LISTENERS_LISTEN=::
 USER eddy

@@ -9,6 +9,7 @@ x-environment: &environment
   EDDY_CLUSTER: chaos
   EDDY_STORAGE_MEMORY_LIMIT: 80MiB
   EDDY_LOG_FORMAT: text
+  EDDY_LISTENERS_INSECURE: "true"
 
 x-broken: &broken
   restart: "no"

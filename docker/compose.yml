@@ -22,9 +22,6 @@ x-environment: &environment
   # The same for all, as are buckets. The first founds the cluster.
   EDDY_SEEDS: n1@n1:7401/z1,n2@n2:7401/z2,n3@n3:7401/z3,n4@n4:7401/z1,n5@n5:7401/z2
   EDDY_CLUSTER: eddy
-  # Counts only for a new cluster: the databases of the standalone port lose no job in a network partition.
-  EDDY_BOOTSTRAP_DATABASES: linearizable
-  EDDY_BOOTSTRAP_FAILOVER: vote
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   # Clients on the host are told the published ports, and clients in the Compose network the service names.
   EDDY_ANNOUNCE_HOST: ${ANNOUNCE:-127.0.0.1}

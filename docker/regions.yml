@@ -13,7 +13,7 @@ x-environment: &environment
   EDDY_CLUSTER: eddy
   # Counts only for a new cluster: in a cut, only eu serves the Redis databases 1 to 15, until you promote us.
   # Unlike in compose.yml they have no replicated log, so both regions store them.
-  EDDY_BOOTSTRAP_FAILOVER: vote
+  EDDY_BOOTSTRAP_DATABASES: eventual
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   EDDY_ANNOUNCE_HOST: 127.0.0.1
   EDDY_ANNOUNCE_TO: external

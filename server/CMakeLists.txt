@@ -16,7 +16,7 @@ endif()
 
 # Who may do what, which all doors ask.
 eddy_library(eddy_authority
-  SOURCES auth/authority.cc
+  SOURCES auth/authority.cc auth/password_checker.cc
   LINKS eddy_access eddy_password eddy_cluster eddy_base fmt::fmt)
 
 # Apart, because scripts write their replies with it too.
@@ -94,7 +94,7 @@ eddy_library(eddy_server
           api/redis/events/timer_recovery.cc
           store/reader_pool.cc service_manager.cc shard.cc monitor/metrics/slow_operations.cc store/store_runner.cc store/sync_thread.cc
           watchdog.cc
-          store/cache_limits.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
+          store/bucket_sections.cc config/config_check.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
           net/exposure.cc peers/peer_network.cc peers/stored_addresses.cc net/tls_gates.cc
           peers/busy_beacon.cc
           admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc

@@ -23,7 +23,7 @@
 #include "server/process_tables.h"
 #include "server/reload.h"
 #include "server/service_manager.h"
-#include "server/store/cache_limits.h"
+#include "server/store/bucket_sections.h"
 #include "server/version.h"
 
 namespace eddy::server {
@@ -60,7 +60,8 @@ cluster::Options ClusterOptionsOf(const Config& config, unsigned partition_bits)
       .auto_join = config.auto_join,
       .hold_upgrade = config.hold_upgrade,
       .partition_bits = partition_bits,
-      .first_settings = *FirstSettingsOf(config)};
+      // An existing cluster may have sections that contradict [bootstrap].
+      .first_settings = FirstSettingsOf(config).value_or(std::vector<cluster::SettingsChange>())};
   for (const Seed& seed : seeds) {
     if (seed.name != config.name) options.seeds.push_back(seed.name);
   }
@@ -176,9 +177,9 @@ std::optional<Process::Problem> Process::Start() {
   if (Status ok = exposure_.CheckStart(directory_.engine()); !ok) {
     return Problem{ExitCode::kConfig, ok.error().text};
   }
-  const auto evictions = CheckCacheLimits(directory_.engine(), config_.buckets, now().wall);
-  if (!evictions) return Problem{ExitCode::kConfig, evictions.error().text};
-  for (const std::string& warning : *evictions) log_.Log(LogLevel::kWarning, warning);
+  if (Status ok = CheckBucketSections(config_, directory_.engine()); !ok) {
+    return Problem{ExitCode::kConfig, ok.error().text};
+  }
   if (Status ok = OpenPorts(files_max, files.clients); !ok) {
     return Problem{ExitCode::kDoor, ok.error().text};
   }
@@ -589,6 +590,9 @@ void Process::FinishReload(const Result<Config>& read) {
     levels->LogAlways(report.level, report.text);
   } else {
     log_.Log(report.level, report.text);
+  }
+  if (Status ok = CheckSectionEdits(config_, *read, cluster_->settings()); !ok) {
+    log_.Log(LogLevel::kError, "SIGHUP: this node would not start again: " + ok.error().text);
   }
   TellServiceManager("READY=1");
 }

@@ -110,6 +110,8 @@ ExitCode RunWith(const std::function<CommandLine()>& read) {
 }  // namespace
 
 int RunNode(int argc, char** argv) {
+  // Whatever a node writes can hold values or secrets.
+  umask(S_IRWXG | S_IRWXO);
   std::vector<std::string> environment;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     environment.emplace_back(*variable);

@@ -1,6 +1,7 @@
 #include "server/service_manager.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -39,6 +40,7 @@ void WritePidFile(const std::string& path, LogSink* log) {
   std::ofstream file(fresh);
   file << getpid() << '\n';
   file.close();
+  chmod(fresh.c_str(), 0644);  // for monitoring by other users
   if (!file || rename(fresh.c_str(), path.c_str()) != 0) {
     log->Log(LogLevel::kWarning, fmt::format("the pid file {} cannot be written; continuing "
                                              "without it. Check the permissions of its directory",

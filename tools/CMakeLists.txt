@@ -72,7 +72,7 @@ eddy_library(eddy_table_tools
   LINKS eddy_tools eddy_items ZLIB::ZLIB)
 
 eddy_library(eddy_commands
-  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_change.cc
+  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/cluster/linearizable_regions.cc ctl/data/bucket_change.cc
           ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/cluster/layout_plan.cc
           ctl/cluster/replica_plan.cc ctl/cluster/free_space.cc ctl/diagnose/chaos_command.cc
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc

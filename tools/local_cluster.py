@@ -19,6 +19,11 @@ NATIVE, PEER, RESP, HTTP = 7400, 7401, 7379, 7480
 STANDALONE, SHARD = 6379, 17379  # open with --standalone-port
 PORTS = (NATIVE, PEER, RESP, HTTP)
 
+# Clusters start with eventual databases and no stored settings, and give logs to the databases that need them. With
+# USERS_DEFAULTS in its environment, a cluster is bootstrapped as by an eddyd without settings, which ignores empty variables.
+EVENTUAL_DATABASES = {"EDDY_BOOTSTRAP_DATABASES": "eventual", "EDDY_BOOTSTRAP_FAILOVER": "any"}
+USERS_DEFAULTS = dict.fromkeys(EVENTUAL_DATABASES, "")
+
 READY_SECONDS = 60
 END_SECONDS = 30
 POLL_SECONDS_MAX = 0.25
@@ -172,7 +177,7 @@ class Node:
         command = [*self.wrapper, cluster.eddyd, "--cluster", cluster.name, "--name", self.name, "--data-dir", self.directory,
                    *(("--seeds", self.seeds) if self.seeds else ()), *(("--region", self.region) if self.region else ()),
                    *self.flags, *cluster.flags, *flags]
-        self.process = cluster.launch(command, self.log_path, {**cluster.environment, **self.environment})
+        self.process = cluster.launch(command, self.log_path, {**EVENTUAL_DATABASES, **cluster.environment, **self.environment})
         return self.process
 
     def _started(self) -> Process:

@@ -83,7 +83,8 @@ class Front {
   // Without the buckets' names. nullopt: the node knows no cluster.
   virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
   // As Prometheus reads it (server/monitor/metrics/metrics.h).
-  virtual std::string Metrics() = 0;
+  // Without `with_names`, it names no table, and no bucket but the Redis databases.
+  virtual std::string Metrics(bool with_names) = 0;
   virtual const ring::Layout& layout() = 0;
   // Whether the bucket has the property `metadata`.
   virtual bool KeepsMetadata(std::string_view /*bucket*/) { return false; }

@@ -37,6 +37,7 @@ HttpHosts HostsOfHttp(const Config& config) {
   std::vector<std::string> names = SplitNames(config.http_names);
   names.insert(names.end(), {config.host, config.listen, config.name});
   if (!config.announce.host.empty()) names.push_back(config.announce.host);
+  for (const Seed& seed : config.seeds) names.push_back(seed.host);
   char machine[UV_MAXHOSTNAMESIZE];
   size_t size = sizeof(machine);
   if (uv_os_gethostname(machine, &size) == 0) names.emplace_back(machine);
@@ -187,7 +188,7 @@ class Listeners::PortFront final : public Front {
   std::optional<insight::BucketRules> BucketRules() override {
     return backend_.monitor->BucketRules();
   }
-  std::string Metrics() override { return backend_.monitor->Metrics(); }
+  std::string Metrics(bool with_names) override { return backend_.monitor->Metrics(with_names); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
   Now now() override { return listeners_.context_.clock.Read(); }
   MonotonicTime moment() override { return timed_ ? Moment() : now().monotonic; }
@@ -266,7 +267,10 @@ Status Listeners::Open() {
   ok = OpenPort({.door = "http",
                  .flag = "--http-port",
                  .port = config.http,
-                 .full_reply = HttpDoor::FullReply(),
+                 .make_spare_session =
+                     [this](TcpConnection* connection) {
+                       return http_->MakeProbeSession(connection, connection->peer_address());
+                     },
                  .tls = options_.tls->http()},
                 [this](TcpConnection* connection) {
                   return http_->MakeSession(connection, connection->peer_address());
@@ -395,7 +399,6 @@ void Listeners::Serve(const Backend& backend) {
   native_.SetSelf(backend.shard->node().id());
   native_.SetRelay(&backend.admin->relay());
   key_watch_.Start(backend.shard->node().id());
-  // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
   const bool checks_host = context_.config.check_host || !options_.exposure->beyond_machine();
   http_.emplace(http_front_.get(),

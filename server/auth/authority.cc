@@ -114,7 +114,7 @@ Status Authority::Follow(const cluster::Settings& settings) {
   FollowAccessKeys(settings);
   Status result;
   const auto note_change = [&](const std::string& name, bool revoked) {
-    right_.erase(name);
+    passwords_.Forget(name);
     if (!changes_) changes_.emplace();
     if (revoked) changes_->insert(name);
   };
@@ -237,33 +237,17 @@ Status Authority::LogIn(std::string_view name, std::string_view password, std::s
   const access::User* const user = Find(name);
   const bool may_come = user != nullptr && user->on();
   if (may_come && user->no_password()) return {};
-  if (key_.empty()) key_ = access::NewPassword();
-  const std::string keyed = access::HashDrawn(fmt::format("{}{}", key_, password));
-  const auto right = right_.find(name);
-  if (may_come && right != right_.end() && right->second == keyed) return {};
-  // Whoever tries names finds out no more than whoever tries passwords, not even by the time taken.
-  static const std::string kNobodys = access::HashChosen("");
-  const std::vector<std::string> nobody = {kNobodys};
-  const std::vector<std::string>& hashes =
-      may_come && !user->passwords().empty() ? user->passwords() : nobody;
-  const bool is_slow = std::ranges::any_of(hashes, access::IsSlow);
-  if (is_slow) {
-    const MonotonicTime now = now_().monotonic;
-    slow_until_ = std::max(slow_until_, now);
-    if (slow_until_ > now + kSlowChecksAhead) {
-      NoteFailedLogin(name, from, "too many passwords are being tried");
-      return Fail(Code::kBusy, "too many passwords are being tried here: try again in a moment");
-    }
-    slow_until_ += kSlowChecksEvery;
+  const MonotonicTime now = now_().monotonic;
+  const PasswordChecker::Outcome outcome =
+      may_come && !user->passwords().empty()
+          ? passwords_.Check(now, name, user->passwords(), password)
+          : passwords_.CheckForNobody(now, name, password);
+  if (outcome == PasswordChecker::Outcome::kRight) return {};
+  if (outcome == PasswordChecker::Outcome::kBusy) {
+    NoteFailedLogin(name, from, "too many passwords are being tried");
+    return Fail(Code::kBusy,
+                "too many passwords are being tried for this user: try again in a moment");
   }
-  const bool is_right = std::ranges::count_if(hashes, [&](const std::string& hash) {
-                          return access::PasswordIs(password, hash);
-                        }) > 0;
-  if (may_come && is_right) {
-    right_.insert_or_assign(std::string(name), keyed);
-    return {};
-  }
-  if (is_slow) slow_until_ += kWrongCosts;
   NoteFailedLogin(name, from, user != nullptr && !may_come ? "the user is off" : "wrong password");
   NoteDenial({.reason = Denial::Reason::kPassword,
               .user = std::string(name),

@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "node/cluster/settings.h"
 #include "server/auth/acl/user.h"
+#include "server/auth/password_checker.h"
 
 namespace eddy::server {
 
@@ -111,7 +112,7 @@ class Authority {
   std::optional<RevokedUsers> TakeChanges() { return std::exchange(changes_, std::nullopt); }
 
   // kDenied, with the same text whether there is no such user or another password; kBusy where many
-  // are being tried.
+  // are being tried for that name.
   Status LogIn(std::string_view user, std::string_view password, std::string_view from);
   // Whose password this is, for clients that name nobody. Only one that was drawn can say so (64
   // hexadecimal digits, access::NewPassword): nobody else has the same. kDenied.
@@ -148,12 +149,6 @@ class Authority {
   uint64_t logins_failed() const { return logins_failed_; }
 
  private:
-  // A check of a password that was chosen takes some 3 ms, in which everybody waits: so many in a
-  // second and no more, and of those that fail far fewer, so that who guesses is not felt.
-  static constexpr Duration kSlowChecksEvery = std::chrono::milliseconds(50);
-  static constexpr Duration kSlowChecksAhead = std::chrono::milliseconds(500);
-  static constexpr Duration kWrongCosts = std::chrono::milliseconds(350);
-
   void FollowAccessKeys(const cluster::Settings& settings);
   bool IsLocal(std::string_view from) const;
   bool IsTrusted(const Caller& caller) const;
@@ -174,10 +169,7 @@ class Authority {
   const access::User open_default_ = *access::User::Parse(kOpenDefault);
   Audit audit_;
   uint64_t logins_failed_ = 0;
-  // By user, the hash of the password that was right last, keyed for this process.
-  std::map<std::string, std::string, std::less<>> right_;
-  std::string key_;
-  MonotonicTime slow_until_;
+  PasswordChecker passwords_;
   std::deque<Denial> denials_;
 };
 

@@ -298,6 +298,11 @@ Status MayBeginCall(Authority* authority, std::string_view user, std::string_vie
   return authority->Check({user, from}, AdminAccess(call).WithoutKeys());
 }
 
+bool MaySeeBucketNames(const Authority* authority, const Caller& caller) {
+  return authority == nullptr ||
+         authority->Allows(caller, AdminAccess("config.show").WithoutKeys());
+}
+
 Status MayCall(Authority* authority, std::string_view user, const wire::AdminRequest& request,
                std::string_view from) {
   if (Status ok = MayBeginCall(authority, user, request.call, from); !ok) return ok;
@@ -328,8 +333,7 @@ Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminReq
   const bool hides_keys =
       call->Takes("hot_keys") &&
       !authority->Allows(caller, AdminAccess("keys.top").WithKeys(nlohmann::ordered_json()));
-  const bool hides_buckets = call->Takes("bucket_names") &&
-                             !authority->Allows(caller, AdminAccess("config.show").WithoutKeys());
+  const bool hides_buckets = call->Takes("bucket_names") && !MaySeeBucketNames(authority, caller);
   const bool hides_values = call->Takes("values") && !MayGetKeyOfCall(authority, caller, *request);
   if (!hides_passwords && !hides_keys && !hides_buckets && !hides_values && !call->Takes("by")) {
     return {};

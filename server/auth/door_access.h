@@ -35,6 +35,8 @@ Status MayListKeys(Authority* authority, std::string_view user, std::string_view
 // Whether a listing may show this key, to a user who may not list all of them.
 bool MayListKey(const Authority* authority, const Caller& caller, std::string_view bucket,
                 std::string_view key);
+// Whether the status and the metrics may name buckets and tables.
+bool MaySeeBucketNames(const Authority* authority, const Caller& caller);
 // What follows a bucket is for who may read what it tells of: the key, or all of them.
 Status MayFollow(Authority* authority, std::string_view user, const storage::ChangesWanted& wanted,
                  std::string_view from);

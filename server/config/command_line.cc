@@ -11,14 +11,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/nearest.h"
-#include "server/auth/first_user.h"
+#include "server/config/config_check.h"
 #include "server/config/config_fields.h"
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
-#include "server/config/database_guards.h"
 #include "server/config/machine_memory.h"
-#include "server/net/exposure.h"
-#include "server/net/tls_gates.h"
 #include "server/version.h"
 
 namespace eddy::server {
@@ -108,7 +105,7 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_flag("--enable-fault-injection", flags->fault_injection,
                 "Let clients inject network, clock and disk faults; for test clusters only");
   app->add_flag("--check-config", flags->check,
-                "Validate the configuration and its certificates, and exit");
+                "Validate the configuration, its certificates and its data directory, and exit");
   app->add_flag("--describe-config", flags->describe, "List every setting as JSON and exit");
   app->set_version_flag("--version", Software());
   app->footer(std::string(kFooter));
@@ -224,20 +221,17 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
   Apply(flags, &line.config, &errors);
   if (errors.empty()) errors = CompleteConfig(&line.config, MachineMemoryBytes());
   line.check_only = flags.check;
+  ConfigFindings found;
   if (errors.empty() && line.check_only) {
-    if (const Status ok = CheckTlsFiles(line.config); !ok) errors.push_back({"", ok.error().text});
-    if (const Status ok = CheckExposure(line.config); !ok) errors.push_back({"", ok.error().text});
-    if (const Status ok = FirstUser().Load(line.config); !ok)
-      errors.push_back({"", ok.error().text});
+    found = CheckConfigBeforeStart(line.config);
+    errors = std::move(found.errors);
   }
   if (!errors.empty()) {
     line.exit = ExitCode::kConfig;
     line.text = FormatErrors(errors);
   } else if (line.check_only) {
     line.exit = ExitCode::kOk;
-    if (const auto warning = WarnOfLostLogs(line.config)) {
-      line.text = fmt::format("warning: {}\n", *warning);
-    }
+    for (const std::string& warning : found.warnings) line.text += "warning: " + warning + "\n";
     line.text += "the configuration is good\n";
   }
   return line;

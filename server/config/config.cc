@@ -12,7 +12,6 @@
 #include "ring/layout.h"
 #include "server/api/redis/programs/script_time_limit.h"
 #include "server/config/background_rate.h"
-#include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
 
@@ -199,22 +198,14 @@ const std::vector<std::pair<std::string_view, storage::Durability>> kDurabilitie
 const std::vector<std::pair<std::string_view, TlsMode>> kTlsModes = {
     {"off", TlsMode::kOff}, {"accept", TlsMode::kAccept}, {"require", TlsMode::kRequire}};
 
-// `target`: a bool, or an optional one.
-template <class Target>
-Field SwitchField(std::string_view key, Target* target) {
+Field SwitchField(std::string_view key, bool* target) {
   return {key, "true or false",
           [target](const toml::node& node) {
             const auto value = node.value_exact<bool>();
             if (value) *target = *value;
             return value.has_value();
           },
-          [target]() -> nlohmann::ordered_json {
-            if constexpr (std::is_same_v<Target, bool>) {
-              return *target;
-            } else {
-              return target->has_value() ? nlohmann::ordered_json(**target) : nullptr;
-            }
-          }};
+          [target]() -> nlohmann::ordered_json { return *target; }};
 }
 
 void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
@@ -246,6 +237,11 @@ void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
 }
 
 }  // namespace
+
+bool BootstrapsCluster(const Config& config) {
+  return config.seeds.empty() ||
+         (config.seeds.front().name == config.name && config.replaces.empty());
+}
 
 bool IsWildcardHost(std::string_view host) { return host == "0.0.0.0" || host == "::"; }
 
@@ -449,9 +445,6 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   ring::Member self{.id = NodeId{0, 1}, .name = config->name, .zone = config->zone};
   self.doors.host = config->host;
   self.region = ring::StoredRegionName(config->region);
-  if (const auto first = FirstSettingsOf(*config); !first) {
-    errors.push_back({"", fmt::format("databases in [bootstrap]: {}", first.error().text)});
-  }
   if (config->region == node::BucketProperties::kNoHome) {
     errors.push_back({"", "a region cannot be named 'none', which is a value of a bucket's home"});
   }

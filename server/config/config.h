@@ -38,8 +38,8 @@ struct Config {
   bool hold_upgrade = false;
   unsigned partition_bits = ring::kPartitionBitsDefault;  // of a cluster that is founded here
   // Of the colocated databases of a cluster that this node bootstraps.
-  node::Consistency first_databases = node::Consistency::kEventual;
-  node::Failover first_failover = node::Failover::kAny;
+  node::Consistency first_databases = node::Consistency::kLinearizable;
+  node::Failover first_failover = node::Failover::kVote;
   bool partitions_given = false;  // otherwise CompleteConfig chooses
 
   // [node]
@@ -71,11 +71,10 @@ struct Config {
   std::string sentinel_names;  // empty: any
   // Who connects from this machine may do everything, whatever the users are: for a while.
   bool trust_local = false;
-  // Where other machines could do everything without logging in: true, it is meant so; false, the
-  // node does not start; not set, it warns.
-  std::optional<bool> insecure;
-  std::string http_names;   // further ones of this node, where that door is on loopback alone
-  bool check_host = false;  // HTTP accepts only those names on any address
+  // Whether other machines may act as clients without a login, and as nodes without a certificate.
+  bool insecure = false;
+  std::string http_names;  // further host names of this node (server/api/http/http_hosts.h)
+  bool check_host = true;  // false: beyond loopback, HTTP accepts any name
   bool io_uring = true;
   std::string cors_origins;  // of the web pages that may use DynamoDB's API
 
@@ -140,8 +139,8 @@ struct Config {
 
   // [bucket_defaults], [bucket.NAME]
   node::BucketTable buckets;
-  // The keys that each bucket's own settings name. It has all others from the defaults, whichever
-  // of the two is read first.
+  // The keys that each bucket's own settings name, and by the empty name those of the defaults. A
+  // bucket has all others from the defaults, whichever of the two is read first.
   std::map<std::string, std::set<std::string, std::less<>>> bucket_keys;
 };
 
@@ -175,6 +174,9 @@ inline constexpr std::string_view kConfigVariable = "EDDY_CONFIG";
 // host do, and that the memory is enough for the partitions.
 [[nodiscard]] std::vector<ConfigError> CompleteConfig(Config* config,
                                                       uint64_t machine_memory_bytes = 0);
+
+// Whether the node bootstraps a cluster by itself, if it has no data and finds none.
+bool BootstrapsCluster(const Config& config);
 
 // Whether listening on `host` means listening on every address.
 bool IsWildcardHost(std::string_view host);

@@ -145,7 +145,7 @@ class EnvironmentReader {
     const size_t errors_before = errors_.size();
     for (const auto& [variable, key, text] : variables) {
       ReadField(variable, *std::ranges::find(fields, key, &Field::key), text);
-      if (!name.empty()) config_->bucket_keys[name].emplace(key);
+      config_->bucket_keys[name].emplace(key);
     }
     if (errors_.size() != errors_before) return;
     Status ok;
@@ -163,7 +163,8 @@ class EnvironmentReader {
   // After the defaults have changed: what a bucket does not say itself is as they are.
   Status RenewBuckets() {
     for (const auto& [name, keys] : config_->bucket_keys) {
-      if (name == node::BucketTable::kRedisBucket) continue;  // has properties of its own
+      // The bucket redis has properties of its own.
+      if (name.empty() || name == node::BucketTable::kRedisBucket) continue;
       node::BucketProperties before = config_->buckets.Find(name);
       node::BucketProperties after = config_->buckets.defaults();
       const std::vector<Field> said = BucketFields(&before);

@@ -148,6 +148,7 @@ class FileReader {
         return Report(node.source(), ok.error().text);
       }
       config_->buckets.SetDefault(properties);
+      for (const auto& [key, _] : *node.as_table()) config_->bucket_keys[""].emplace(key.str());
     }
   }
 

@@ -60,9 +60,10 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"listeners", "http",
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"listeners", "http_names",
-     "Extra host names, separated by commas, that HTTP accepts when it checks the Host header."},
+     "Further host names, separated by commas, that HTTP accepts in requests without a login."},
     {"listeners", "check_host",
-     "Check the Host header of HTTP requests on every address, and not only on loopback."},
+     "Refuse HTTP requests without a login that name an unknown host. On loopback it is always "
+     "on."},
     {"listeners", "io_uring",
      "Read and write several client sockets in one system call, if the kernel allows io_uring."},
     {"listeners", "cors_origins",
@@ -77,8 +78,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"listeners", "trust_local",
      "Give local clients full access without a login, to recover from lost passwords."},
     {"listeners", "insecure",
-     "Whether other machines may have full access without a login. If they do, false refuses to "
-     "start and unset logs a warning."},
+     "Let other machines connect without a login, and join without a certificate. Otherwise a node "
+     "on a network address refuses to start until it is secured."},
     {"announce", "host",
      "Name or address at which clients reach this node. Defaults to the node's host."},
     {"announce", "native", "Native port that clients are told, if it is mapped. 0 hides it."},

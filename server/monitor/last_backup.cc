@@ -60,21 +60,25 @@ std::vector<wire::Counter> LastBackup::Gauges(WallTime now) const {
           {"now_backup_failing", view.IsFailing() ? 1U : 0U}};
 }
 
-std::string LastBackup::BucketMetrics(WallTime now) const {
+std::string LastBackup::BucketMetrics(WallTime now, bool with_names) const {
   MetricsPage page;
   page.Family("eddy_backup_bucket_age_seconds", "gauge",
               "Age of the last good backup of a bucket that the current backups do not cover; 0 if "
-              "it has none. Label: bucket, which is (defaults) for those without properties.");
+              "it has none. Label: bucket, which is (defaults) for those without properties, and "
+              "(other) for the worst one if the caller may not see names.");
   const insight::BackupView view = View(now);
   // Then no bucket is backed up, which another metric says.
   if (!record_.latest() || view.HasStopped()) return page.text();
   const uint64_t age = view.AgeSeconds(*record_.latest());
+  std::optional<uint64_t> worst;
   for (const insight::BackupGap& gap : record_.latest()->gaps) {
+    const uint64_t seconds = gap.behind_seconds ? *gap.behind_seconds + age : 0;
     for (const std::string& bucket : gap.buckets) {
-      page.Sample({{"bucket", bucket.empty() ? "(defaults)" : bucket}},
-                  gap.behind_seconds ? *gap.behind_seconds + age : 0);
+      if (with_names) page.Sample({{"bucket", bucket.empty() ? "(defaults)" : bucket}}, seconds);
+      worst = worst == 0U || seconds == 0 ? 0 : std::max(worst.value_or(0), seconds);
     }
   }
+  if (worst && !with_names) page.Sample({{"bucket", "(other)"}}, *worst);
   return page.text();
 }
 

@@ -26,7 +26,7 @@ class LastBackup {
   insight::BackupView View(WallTime now) const { return {record_, now}; }
   std::vector<wire::Counter> Gauges(WallTime now) const;
   // The part of /metrics that has labels.
-  std::string BucketMetrics(WallTime now) const;
+  std::string BucketMetrics(WallTime now, bool with_names) const;
 
  private:
   const std::string path_;

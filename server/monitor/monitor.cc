@@ -252,7 +252,10 @@ void Monitor::Tick(MonotonicTime now) {
     MeasureDisk();
   }
   UpdateWriteRefusal();
-  if (readiness_.Note(now, WhyNotReady())) parts_.exposure.Warn(&context_.log);
+  if (readiness_.Note(now, WhyNotReady())) {
+    const auto warning = parts_.exposure.WarnOfShutOutClients();
+    if (warning) context_.log.Log(LogLevel::kWarning, *warning);
+  }
 }
 
 void Monitor::RefreshWriterNames(Inspector* thread) {
@@ -438,9 +441,9 @@ std::vector<wire::Counter> Monitor::Counters() const {
   return counters;
 }
 
-std::string Monitor::Metrics() const {
-  return NodeMetrics(context_, parts_, Status()) +
-         last_backup_.BucketMetrics(context_.clock.Read().wall);
+std::string Monitor::Metrics(bool with_names) const {
+  return NodeMetrics(context_, parts_, Status(), with_names) +
+         last_backup_.BucketMetrics(context_.clock.Read().wall, with_names);
 }
 
 }  // namespace eddy::server

@@ -58,7 +58,7 @@ class Monitor {
   // Without the buckets' names.
   std::optional<insight::BucketRules> BucketRules() const;
   // In Prometheus' text format.
-  std::string Metrics() const;
+  std::string Metrics(bool with_names) const;
 
   MonotonicTime started_at() const { return started_at_; }
   NodeEvents& events() { return events_; }

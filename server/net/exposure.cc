@@ -3,7 +3,6 @@
 #include <uv.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <optional>
 #include <set>
 #include <string>
@@ -53,16 +52,51 @@ std::string CommandFor(const Config& config) {
                      config.native);
 }
 
-bool BootstrapsCluster(const Config& config) {
-  const bool is_first = config.seeds.empty() || config.seeds.front().name == config.name;
-  return is_first && config.replaces.empty();
+// What an operator does to secure a node, in this order.
+struct SecuringSteps {
+  std::vector<std::string> before_start;
+  std::vector<std::string> variables;
+  std::vector<std::string> after_start;
+};
+
+void AddCertificateSteps(const Config& config, SecuringSteps* steps) {
+  steps->before_start = {
+      fmt::format("'eddyctl cert ca --of {}', once for the cluster", config.cluster),
+      fmt::format("'eddyctl cert node {} --of {} --host {}', beside that ca.key, and likewise for "
+                  "each other node",
+                  config.name, config.cluster, config.host)};
+  steps->variables = {"EDDY_TLS_PEERS=require", "EDDY_TLS_CLIENTS=accept", "EDDY_TLS_CA=ca.crt",
+                      fmt::format("EDDY_TLS_CERTIFICATE={}.crt", config.name),
+                      fmt::format("EDDY_TLS_KEY={}.key", config.name)};
 }
 
-// The default directory says nothing, because a service sets its own outside the file.
-bool IsCertainlyNew(const Config& config) {
-  std::error_code failed;
-  return config.data_dir != Config().data_dir &&
-         !std::filesystem::exists(config.data_dir + "/CURRENT", failed) && !failed;
+// [first_user] does not change users that exist.
+void AddLoginSteps(const Config& config, const Authority& authority, SecuringSteps* steps) {
+  if (authority.VersionOf(kDefaultUser) == 0 && authority.VersionOf(config.first_user) == 0) {
+    steps->before_start.push_back(
+        fmt::format("'(umask 077 && head -c 24 /dev/urandom | base64 >eddy-password)', which "
+                    "makes the password of the user {}",
+                    config.first_user));
+    steps->variables.emplace_back("EDDY_FIRST_USER_PASSWORD_FILE=eddy-password");
+    return;
+  }
+  steps->variables.emplace_back("EDDY_LISTENERS_TRUST_LOCAL=true");
+  steps->after_start = {fmt::format("'{} {}'", CommandFor(config), kFirstUser),
+                        fmt::format("'{} user set default off'", CommandFor(config)),
+                        "restart the node without EDDY_LISTENERS_TRUST_LOCAL"};
+}
+
+std::string SayHowToSecure(SecuringSteps steps) {
+  std::vector<std::string> all = std::move(steps.before_start);
+  all.push_back(fmt::format("start the node with {}", fmt::join(steps.variables, " ")));
+  all.insert(all.end(), steps.after_start.begin(), steps.after_start.end());
+  std::string text =
+      "this node listens on a network address, where anyone could read and change everything. To "
+      "secure it:";
+  for (size_t i = 0; i < all.size(); ++i) text += fmt::format(" {}. {};", i + 1, all[i]);
+  return text +
+         " or, on a trusted network, set insecure = true in [listeners], or "
+         "EDDY_LISTENERS_INSECURE=true (docs/operate/security.md)";
 }
 
 }  // namespace
@@ -78,37 +112,37 @@ Exposure::Exposure(const Config* config, Authority* authority)
 
 void Exposure::FollowConfig() {
   authority_.TrustLocal(config_.trust_local);
-  authority_.ShutOutOthers(config_.insecure == false);
+  authority_.ShutOutOthers(!config_.insecure);
 }
 
 bool Exposure::open_to_clients() const {
-  return beyond_machine_ && authority_.LetsEverybodyIn() && config_.insecure != false;
+  return beyond_machine_ && authority_.LetsEverybodyIn() && config_.insecure;
 }
 
 bool Exposure::open_to_peers() const {
   return beyond_machine_ && *config_.peer != 0 && config_.tls_peers != TlsMode::kRequire;
 }
 
-void Exposure::Warn(LogSink* log) const {
-  if (config_.insecure == true) return;
-  if (config_.insecure == false && beyond_machine_ && authority_.LetsEverybodyIn() &&
-      config_.first_password_file.empty()) {
-    log->Log(
-        LogLevel::kWarning,
-        fmt::format("only clients on this machine may connect without a login (insecure = false). "
-                    "Create a user for the others: '{0} {1}', and then '{0} user set default off'",
-                    CommandFor(config_), kFirstUser));
+bool Exposure::NeedsStoredUsers() const {
+  return beyond_machine_ && !config_.insecure && !config_.trust_local &&
+         config_.first_password_file.empty();
+}
+
+std::optional<std::string> Exposure::WarnOfShutOutClients() const {
+  if (!beyond_machine_ || config_.insecure || !authority_.LetsEverybodyIn() ||
+      !config_.first_password_file.empty()) {
+    return std::nullopt;
   }
-  if (!open_to_clients() && !open_to_peers()) return;
-  log->Log(LogLevel::kWarning,
-           "this node is open to other machines without a login: 'eddyctl doctor' says how to "
-           "secure it, and insecure = true in [listeners] turns this warning off");
+  return fmt::format(
+      "only clients on this machine may connect without a login, unless insecure = true is set in "
+      "[listeners]. If the cluster has no user for the others: '{0} {1}', and then '{0} user set "
+      "default off'",
+      CommandFor(config_), kFirstUser);
 }
 
 // Who joins a cluster gets its users there. Until then, as everywhere without users, other machines
 // are shut out; whoever founds one is told to make some.
 bool Exposure::LacksUsers(storage::Engine* engine) {
-  if (engine == nullptr) return IsCertainlyNew(config_) && BootstrapsCluster(config_);
   const auto identity = storage::PeekIdentity(engine);
   const bool is_new = !identity && identity.error().code == Code::kInvalidArgument;
   // Whoever opens the directory says what is wrong with it.
@@ -123,40 +157,13 @@ bool Exposure::LacksUsers(storage::Engine* engine) {
 }
 
 Status Exposure::CheckStart(storage::Engine* engine) {
-  if (config_.insecure != false || !beyond_machine_) return {};
-  const bool to_peers = open_to_peers();
-  const bool to_clients =
-      !config_.trust_local && config_.first_password_file.empty() && LacksUsers(engine);
-  if (!to_peers && !to_clients) return {};
-  std::vector<std::string> steps;
-  std::vector<std::string> variables;
-  if (to_peers) {
-    steps.push_back(
-        fmt::format("'eddyctl cert ca --of {}', once for the cluster", config_.cluster));
-    steps.push_back(fmt::format("'eddyctl cert node {} --of {} --host {}'", config_.name,
-                                config_.cluster, config_.host));
-    variables = {"EDDY_TLS_PEERS=require", "EDDY_TLS_CLIENTS=accept", "EDDY_TLS_CA=ca.crt",
-                 fmt::format("EDDY_TLS_CERTIFICATE={}.crt", config_.name),
-                 fmt::format("EDDY_TLS_KEY={}.key", config_.name)};
+  SecuringSteps steps;
+  if (!config_.insecure && open_to_peers()) AddCertificateSteps(config_, &steps);
+  if (engine != nullptr && NeedsStoredUsers() && LacksUsers(engine)) {
+    AddLoginSteps(config_, authority_, &steps);
   }
-  if (to_clients) variables.emplace_back("EDDY_LISTENERS_TRUST_LOCAL=true");
-  steps.push_back(fmt::format("start the node with {}", fmt::join(variables, " ")));
-  if (to_clients) {
-    steps.push_back(fmt::format("'{} {}'", CommandFor(config_), kFirstUser));
-    steps.push_back(fmt::format("'{} user set default off'", CommandFor(config_)));
-  }
-  std::string text =
-      "anyone on another machine could read and change everything on this node, and insecure = "
-      "false in [listeners] forbids that. To secure it:";
-  for (size_t i = 0; i < steps.size(); ++i) text += fmt::format(" {}. {};", i + 1, steps[i]);
-  text += " or, on a trusted network, set insecure = true (docs/operate/security.md)";
-  return Fail(Code::kDenied, std::move(text));
-}
-
-Status CheckExposure(const Config& config) {
-  if (config.insecure != false) return {};
-  Authority authority([] { return Now{}; }, config.trust_local);
-  return Exposure(&config, &authority).CheckStart(nullptr);
+  if (steps.variables.empty()) return {};
+  return Fail(Code::kDenied, SayHowToSecure(std::move(steps)));
 }
 
 std::optional<std::string> WarnOfListenFamily(const Config& config) {

@@ -1,11 +1,10 @@
-// Whether other machines can reach this node without a login, and what the setting `insecure` makes
-// of that: a warning, a refusal to start, or nothing. Loop thread only.
+// Keeps other machines out of a node on a network address, as clients without a login and as nodes
+// without a certificate, unless `insecure = true` lets them in. Loop thread only.
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "base/log.h"
 #include "base/status.h"
 #include "server/auth/authority.h"
 #include "server/config/config.h"
@@ -22,12 +21,14 @@ class Exposure {
   // Applies `trust_local` and `insecure` again, after a reload.
   void FollowConfig();
 
-  // Fails if the node would be open and `insecure = false` forbids that; the text lists the steps
-  // that secure it. Reads the stored users from `engine`; with null, it decides only if
-  // the data directory is empty.
+  // Fails if the peer port would be open, or if the cluster has no login for the clients of other
+  // machines; the text lists the steps that secure it. Reads the stored users from `engine`; with
+  // null, it checks only the peer port.
   [[nodiscard]] Status CheckStart(storage::Engine* engine);
-  // Logs what is open, unless `insecure = true` accepts it.
-  void Warn(LogSink* log) const;
+  // Whether CheckStart depends on the stored users.
+  bool NeedsStoredUsers() const;
+  // A warning if `default` needs no password, so that clients may expect to get in without one.
+  std::optional<std::string> WarnOfShutOutClients() const;
 
   // The ports are bound to more than loopback.
   bool beyond_machine() const { return beyond_machine_; }
@@ -43,8 +44,6 @@ class Exposure {
   const bool beyond_machine_;
 };
 
-// What CheckStart can tell from the configuration alone.
-[[nodiscard]] Status CheckExposure(const Config& config);
 // A warning if `listen` cannot accept connections to `host`, because it is of the other IP version.
 // Blocks for the lookup of names.
 std::optional<std::string> WarnOfListenFamily(const Config& config);

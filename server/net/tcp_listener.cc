@@ -21,6 +21,7 @@ constexpr int kBacklog = 1024;
 constexpr int kAcceptedMax = 256;
 // Clients too many that are told so at the same time; more are dropped without a word.
 constexpr size_t kToldMax = 64;
+constexpr Duration kSpareRequestMax = std::chrono::seconds(5);
 
 // Of a connection over the limit: hears nothing.
 class RefusedSession final : public Session {
@@ -133,18 +134,26 @@ void TcpListener::AcceptAll() {
 }
 
 void TcpListener::Admit(int descriptor) {
-  const size_t of_all_doors = shared_->connections;
-  if (connections_.size() >= options_.connections_max + kToldMax ||
-      of_all_doors >= shared_->connections_max + kToldMax) {
-    ++refused_;
+  const auto exceeds_limit_by = [&](size_t more) {
+    return connections_.size() >= options_.connections_max + more ||
+           shared_->connections >= shared_->connections_max + more;
+  };
+  const bool full = exceeds_limit_by(0);
+  const bool is_spare = full && options_.make_spare_session != nullptr;
+  if (full) ++refused_;
+  if (!is_spare && exceeds_limit_by(kToldMax)) {
     ::close(descriptor);
     return;
   }
-  const bool full =
-      connections_.size() >= options_.connections_max || of_all_doors >= shared_->connections_max;
-  auto made =
-      std::make_unique<TcpConnection>(shared_, options_.hello_max, [this](TcpConnection* closed) {
+  // The oldest gives way, or a client that connects and says nothing could take them all.
+  if (is_spare && spares_.size() == kToldMax) {
+    spares_.front()->Close("");
+    spares_.pop_front();
+  }
+  auto made = std::make_unique<TcpConnection>(
+      shared_, is_spare ? kSpareRequestMax : options_.hello_max, [this](TcpConnection* closed) {
         --shared_->connections;
+        std::erase(spares_, closed);
         connections_.erase(closed);
       });
   TcpConnection* connection = made.get();
@@ -152,17 +161,21 @@ void TcpListener::Admit(int descriptor) {
   connections_.emplace(connection, std::move(made));
   if (!connection->Accept(descriptor)) {
     ++failed_;
-  } else if (full) {
-    ++refused_;
+  } else if (full && !is_spare) {
     connection->out()->append(options_.full_reply);
     connection->Start(std::make_unique<RefusedSession>(), clock_());
     connection->CloseAfterFlush();
   } else {
-    ++accepted_;
+    if (is_spare) {
+      spares_.push_back(connection);
+    } else {
+      ++accepted_;
+    }
     if (options_.tls != nullptr && options_.tls->context != nullptr) {
       connection->ExpectTls(options_.tls);
     }
-    connection->Start(make_session_(connection), clock_());
+    connection->Start((is_spare ? options_.make_spare_session : make_session_)(connection),
+                      clock_());
   }
 }
 

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -32,6 +33,8 @@ struct ListenerOptions {
   Duration hello_max{};
   // What a client too many is told before the connection closes.
   std::string full_reply;
+  // If set, such a client gets this session instead, for a few seconds and one request.
+  std::function<std::unique_ptr<Session>(TcpConnection*)> make_spare_session = nullptr;
   const TlsGate* tls = nullptr;  // borrowed; null: there is none
 };
 
@@ -90,6 +93,7 @@ class TcpListener {
   bool out_of_descriptors_ = false;
   uint16_t port_ = 0;
   std::unordered_map<TcpConnection*, std::unique_ptr<TcpConnection>> connections_;
+  std::deque<TcpConnection*> spares_;  // those with a spare session, oldest first
   uint64_t accepted_ = 0;
   uint64_t refused_ = 0;
   uint64_t failed_ = 0;

@@ -10,7 +10,7 @@
 
 #include "node/cluster/settings_book.h"
 #include "ring/layout_history.h"
-#include "server/store/cache_limits.h"
+#include "server/store/bucket_sections.h"
 #include "server/store/locked_engine.h"
 #include "storage/memory_engine.h"
 #include "storage/records/record_codec.h"
@@ -42,6 +42,20 @@ std::string TakeExpiries(storage::Engine* engine) {
   return removed && storage::UnsealRow(kExpiriesRow, &row) ? row : std::string();
 }
 
+// The rights of its group may be on purpose.
+void CloseToOtherUsers(const std::string& directory, LogSink* log) {
+  using std::filesystem::perms;
+  std::error_code failed;
+  const perms rights = std::filesystem::status(directory, failed).permissions();
+  if (failed || (rights & perms::others_all) == perms::none) return;
+  std::filesystem::permissions(directory, rights & ~perms::others_all, failed);
+  if (!failed) return;
+  log->Log(LogLevel::kWarning,
+           fmt::format("other users may read {}, whose permissions this node cannot change ({}): "
+                       "run 'chmod o-rwx' on it as its owner",
+                       directory, failed.message()));
+}
+
 }  // namespace
 
 Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Random* random) {
@@ -59,6 +73,8 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
                                   .sizes = {.open_tables_max = static_cast<int>(files.tables)},
                                   .with_compactor = true});
   if (!engine) return std::unexpected(engine.error());
+  // Only now is it certain that the path names a data directory.
+  CloseToOtherUsers(config.data_dir, &context_.log);
   if (!(*engine)->news().empty()) {
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
   }
@@ -104,7 +120,7 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
                   .crashed = before && !before->clean,
                   .expiries = TakeExpiries(engine()),
                   .undo = *std::move(undo)};
-  RecordCacheLimits(engine(), config.buckets);
+  RecordBucketSections(config, engine());
   std::optional<ring::LayoutHistory> layouts;
   if (claimed.identity.layouts.empty()) {
     // A new member writes the settings, with a copy of the layouts, before the layouts' own row.

@@ -162,6 +162,14 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
 }
 
 Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& path) {
+  if (IsInUse(path)) {
+    return Fail(Code::kConflict,
+                fmt::format("the data directory {} is in use: stop the node first", path));
+  }
+  return OpenToPeek(path);
+}
+
+Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToPeek(const std::string& path) {
   // Without the advice of CannotOpen, because this may be a backup, which no node can replace.
   const auto cannot_read = [&](const Error& cause) {
     if (cause.code != Code::kCorruption) return CannotOpen(path, cause);
@@ -174,10 +182,6 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& 
   if (!fs::exists(fs::path(path) / "CURRENT", error)) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("there is no node's data directory at {}: check the path", path));
-  }
-  if (IsInUse(path)) {
-    return Fail(Code::kConflict,
-                fmt::format("the data directory {} is in use: stop the node first", path));
   }
   RocksOptions rocks = MakeRocksOptions(kMemoryLimitBytesMin);
   rocks.database.max_open_files = kOpenFilesToReadMax;

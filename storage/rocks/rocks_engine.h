@@ -57,6 +57,8 @@ class RocksEngine final : public Engine {
   // Changes nothing, on disk or otherwise: what the log holds is read, and not recovered; writes
   // fail. Fails as Open does; kConflict where a process has the directory open.
   [[nodiscard]] static Result<std::unique_ptr<RocksEngine>> OpenToRead(const std::string& path);
+  // The same, also while a node runs there. Its compactions can then make any read fail.
+  [[nodiscard]] static Result<std::unique_ptr<RocksEngine>> OpenToPeek(const std::string& path);
 
   ~RocksEngine() override;
   RocksEngine(const RocksEngine&) = delete;

@@ -28,7 +28,7 @@ def add_region(deployment, data):
         node.region = "us"
         deployment.launch(node)
     wait_until(lambda: len(deployment.ctl_json("region", "list")["waiting"].get("us", ())) == len(nodes) * deployment.cores, "us to wait")
-    deployment.ctl("region", "add", "us", "--yes", "--wait")
+    deployment.ctl("region", "add", "us", "--linearizable", "stay", "--yes", "--wait")
     deployment.nodes += nodes
     deployment.wait_healthy()
     verify(deployment, data)

@@ -4,6 +4,7 @@ import unittest
 
 from cli_case import OK, USAGE, CliTest, Cluster
 from harness import STANDALONE
+from local_cluster import USERS_DEFAULTS
 
 LOGS = {"EDDY_BOOTSTRAP_DATABASES": "linearizable"}
 
@@ -90,8 +91,8 @@ class DatabasesTest(CliTest):
         self.assertGreater(self.redis.ask("EDDY.LOCK", "lock", 100), 0)
 
     def test_a_file_that_rules_out_a_log_starts_with_a_warning(self):
-        path = self.folder_file("regions.toml", b'[bootstrap]\ndatabases = "linearizable"\n[bucket."redis:1"]\nw_regions = 2\n')
-        self.start({}, "--config", path)
+        path = self.folder_file("regions.toml", b'[bucket."redis:1"]\nw_regions = 2\n')
+        self.start(USERS_DEFAULTS, "--config", path)
         self.assertIn("no replicated log for redis:1,", self.node.log())
         checked = self.run_ctl("config", "check", path, node=False)
         self.assertEqual(checked.returncode, OK, checked)

@@ -102,14 +102,15 @@ class RiskCase(CliTest):
         return subprocess.run([EDDYCTL, "--node", self.node.address, *words], stdin=theirs, capture_output=True, timeout=60,
                               env={**os.environ, **(environment or {})})
 
-    def assert_warns(self, words, loss, **options):
-        """It shows the loss. A terminal can decline the change, and a script makes it."""
+    def assert_needs_consent(self, words, loss, **options):
+        """It shows the loss. A terminal can decline the change, and a script makes it only with --yes."""
         before = self.ctl_json("settings", "show", **options)["version"]
         declined = self.answer(b"n\n", *words, **options)
+        self.assertEqual(declined.returncode, REFUSED, declined)
+        self.assertRegex(declined.stderr.decode(), loss)
+        self.assert_asks(words, loss, **options)
         self.assertEqual(self.ctl_json("settings", "show", **options)["version"], before)
-        for ended, code in ((declined, REFUSED), (self.run_ctl(*words, **options), OK)):
-            self.assertEqual(ended.returncode, code, ended)
-            self.assertRegex(ended.stderr.decode(), loss)
+        self.ctl(*words, "--yes", **options)
         self.assertGreater(self.ctl_json("settings", "show", **options)["version"], before)
 
     def properties(self, bucket):
@@ -117,7 +118,7 @@ class RiskCase(CliTest):
 
 
 class BucketTest(RiskCase):
-    def test_a_size_limit_warns_and_needs_a_confirmation_without_its_unit(self):
+    def test_a_size_limit_asks_if_it_evicts_or_lacks_its_unit(self):
         with self.node.resp() as redis:
             redis.ask("SELECT", 3)
             redis.ask("MSET", *(word for i in range(200) for word in (f"order:{i}", "paid")))
@@ -129,7 +130,7 @@ class BucketTest(RiskCase):
             self.assert_asks(("bucket", "create", "redis", "bytes_max=10"), "add a unit")
             self.ctl("bucket", "create", "redis", "bytes_max=10B")
             self.assertEqual(redis.ask("DBSIZE"), 200)
-            self.assert_warns(("bucket", "set", "redis:3", "bytes_max="), loss)
+            self.assert_needs_consent(("bucket", "set", "redis:3", "bytes_max="), loss)
             wait_until(lambda: redis.ask("DBSIZE") == 0, "the keys to be evicted")
 
     def test_last_writer_wins_asks_only_if_there_are_siblings(self):
@@ -138,19 +139,19 @@ class BucketTest(RiskCase):
                 redis.ask("EDDY.PUT", bucket, "ann", value)
         self.ctl("bucket", "set", "single", "conflict=lww")
         for words in (("set", "carts"), ("defaults",)):
-            self.assert_warns(("bucket", *words, "conflict=lww"), r"'carts' holds 1 key \(3 B\), 1 of them with siblings")
+            self.assert_needs_consent(("bucket", *words, "conflict=lww"), r"'carts' holds 1 key \(3 B\), 1 of them with siblings")
             self.ctl("bucket", *words, "conflict=")
 
     def test_ending_a_history_asks_even_if_it_is_inherited(self):
         self.ctl("put", "ann", "apples", "--bucket", "heir")
         wait_until(lambda: self.run_ctl("bucket", "defaults", "point_in_time=true").returncode == OK, "the node's format")
-        self.assert_warns(("bucket", "set", "heir", "point_in_time=false"), "an earlier time")
-        self.assert_warns(("bucket", "defaults", "point_in_time="), "an earlier time")
+        self.assert_needs_consent(("bucket", "set", "heir", "point_in_time=false"), "an earlier time")
+        self.assert_needs_consent(("bucket", "defaults", "point_in_time="), "an earlier time")
         self.node.dynamodb("CreateTable", {
             "TableName": "orders", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
             "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
         self.ctl("table", "set", "orders", "point_in_time=true")
-        self.assert_warns(("table", "set", "orders", "point_in_time=false"), "an earlier time")
+        self.assert_needs_consent(("table", "set", "orders", "point_in_time=false"), "an earlier time")
         self.node.dynamodb("DeleteTable", {"TableName": "orders"})
 
     def test_drop_shows_the_keys_and_an_answer_of_no_is_a_failure(self):
@@ -185,7 +186,7 @@ class UserTest(RiskCase):
         admin = {"environment": {"EDDY_USER": "admin", "EDDY_PASSWORD": password}}
         self.ctl("user", "set", "default", "off", **admin)
         for rules in (("guest", "allkeys"), ("admin", "nopass"), ("default", "on")):
-            self.assert_warns(("user", "set", *rules), r"without a password.* holds 1 key \(4 B\)", **admin)
+            self.assert_needs_consent(("user", "set", *rules), r"without a password.* holds 1 key \(4 B\)", **admin)
         self.ctl("user", "set", "default", "off", **admin)
         self.ctl("user", "set", "guest", "-get", **admin)
         self.ctl("user", "set", "app", "on", "allkeys", "+@all", "--new-password", **admin)
@@ -193,7 +194,7 @@ class UserTest(RiskCase):
         backups = os.path.join(self.folder, "backups")
         self.ctl("backup", "create", backups, **admin)
         self.ctl("user", "drop", "app", **admin)
-        self.assert_warns(("backup", "restore", backups, "--add-settings"), "gives access to user 'app'", **admin)
+        self.assert_needs_consent(("backup", "restore", backups, "--add-settings"), "gives access to user 'app'", **admin)
         self.ctl("backup", "restore", backups, "--add-settings", "--yes", **admin)
 
         login = ("--user", "admin", "--password-file", self.folder_file("password", password.encode()))

@@ -323,7 +323,7 @@ class RestoreTest(TableCase):
         self.ctl("backup", "restore", folder, "--table", table, "--as", "earlier")
         self.assert_holds("earlier", list(map(order, range(4))))
         again = self.run_ctl("backup", "restore", folder, "--table", table, "--as", "earlier")
-        self.assertEqual(again.returncode, OK, again)
+        self.assertEqual(again.returncode, USAGE, again)
         self.assertIn(b"table earlier has items", again.stderr)
         self.fails(("backup", "restore", folder, "--table", table, "--as", "a b"), USAGE, "3 to 255 letters")
         self.fails(("backup", "restore", folder, "--table", "unknown"), USAGE, "no table 'unknown'", "live")
@@ -351,7 +351,7 @@ class RestoreTest(TableCase):
             call(self.node, "DeleteItem", TableName=table, Key={name: order(number)[name] for name in ("customer", "number")})
 
         table = self.create("followed", list(map(order, range(4))))
-        first = ("backup", "restore", self.backup(), "--table", table, "--as", "follower")
+        first = ("backup", "restore", self.backup(), "--table", table, "--as", "follower", "--yes")
         self.ctl(*first)
         for number in (0, 1):
             call(self.node, "PutItem", TableName=table, Item=order(number, "newer"))

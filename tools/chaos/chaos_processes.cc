@@ -70,11 +70,12 @@ Result<std::string> FindFreeNetwork(const std::function<bool(const std::string&)
 }
 
 ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port,
-                               std::string cluster)
+                               std::string cluster, Variables settings)
     : eddyd_(std::move(eddyd)),
       directory_(std::move(directory)),
       has_standalone_port_(has_standalone_port),
       cluster_(std::move(cluster)),
+      settings_(std::move(settings)),
       network_(FindFreeNetwork(IsFree)) {}
 
 ChaosProcesses::~ChaosProcesses() { (void)Remove(); }
@@ -137,7 +138,7 @@ Status ChaosProcesses::StartOne(const ChaosStart& start) {
   }
   if (start.replaces) words.insert(words.end(), {"--replace", ChaosNodeName(start.node)});
   if (!start.region.empty()) words.insert(words.end(), {"--region", std::string(start.region)});
-  const ExecArguments arguments(std::move(words));
+  const ExecArguments arguments(std::move(words), settings_);
   const pid_t parent = getpid();
   const std::string log = LogPlace(start.node);
   const pid_t pid = fork();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/chaos/chaos_machines.h"
+#include "tools/run_program.h"
 
 namespace eddy::tools {
 
@@ -18,9 +19,9 @@ Result<std::string> FindFreeNetwork(const std::function<bool(const std::string& 
 
 class ChaosProcesses : public ChaosMachines {
  public:
-  // `eddyd` is the program; data and logs go to `directory`.
+  // `eddyd` is the program; data and logs go to `directory`. Every node gets `settings`.
   ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port,
-                 std::string cluster = kChaosCluster);
+                 std::string cluster = kChaosCluster, Variables settings = {});
   ~ChaosProcesses() override;
   ChaosProcesses(const ChaosProcesses&) = delete;
   ChaosProcesses& operator=(const ChaosProcesses&) = delete;
@@ -52,6 +53,7 @@ class ChaosProcesses : public ChaosMachines {
   const std::string directory_;
   const bool has_standalone_port_;
   const std::string cluster_;
+  const Variables settings_;
   const Result<std::string> network_;  // the first three numbers of the addresses
   std::array<Process, kChaosNodesMax> processes_;
 };

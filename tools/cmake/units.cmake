@@ -65,7 +65,7 @@ eddy_unit(o1
   "^server/api/redis/(resp_revocation|resp_secrets|resp_size_limits|pubsub/resp_monitors)[.]cc"
   "^server/monitor/(disk_monitor|event_log|last_backup|log_sink|lost_records|monitor|node_events|readiness_log|space_reclaimer)[.]cc"
   "^server/monitor/metrics/(key_tracer|metrics|node_metrics|request_history)[.]cc"
-  "^server/(process_tables|store/cache_limits|net/tcp_listener|peers/(gossip_door|peer_dialling))[.]cc"
+  "^server/(process_tables|store/bucket_sections|net/tcp_listener|peers/(gossip_door|peer_dialling))[.]cc"
   "^tools/(backup/|migrate/|[^/]+$)")
 # All other code.
 eddy_unit(o2 ".")

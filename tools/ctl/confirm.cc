@@ -30,18 +30,16 @@ Status AskOperator(const Output& output, const std::vector<std::string>& losses,
 
 }  // namespace
 
-Status WarnOfLosses(const Output& output, bool yes, const std::vector<std::string>& losses) {
+Status AskAboutLosses(const Output& output, bool yes, const std::vector<std::string>& losses,
+                      const std::string& alternative) {
   if (yes || losses.empty()) return {};
-  if (isatty(STDIN_FILENO) != 0) return AskOperator(output, losses, "Continue?", "");
-  for (const std::string& loss : losses) output.Aside("Warning: " + loss);
-  return {};
+  return AskOperator(output, losses, "Continue?", alternative);
 }
 
 std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
                                       const std::vector<std::string>& losses,
                                       const std::string& alternative) {
-  if (yes || losses.empty()) return std::nullopt;
-  const Status confirmed = AskOperator(output, losses, "Continue?", alternative);
+  const Status confirmed = AskAboutLosses(output, yes, losses, alternative);
   if (confirmed) return std::nullopt;
   return output.Fail(confirmed.error());
 }

@@ -14,14 +14,14 @@
 
 namespace eddy::tools {
 
-// For a command line that states its intent, such as `import --delete`. Shows `losses`, one
-// sentence each, and asks at the terminal: kConflict if the answer is no. Without a terminal it
-// only warns, so that scripts continue. Does nothing if there are no losses, or with `yes`.
-[[nodiscard]] Status WarnOfLosses(const Output& output, bool yes,
-                                  const std::vector<std::string>& losses);
+// Shows `losses`, one sentence each, and asks at the terminal: kConflict if the answer is no, and
+// kInvalidArgument without a terminal. Does nothing if there are no losses, or with `yes`.
+// `alternative` completes "pass --yes to confirm, or".
+[[nodiscard]] Status AskAboutLosses(const Output& output, bool yes,
+                                    const std::vector<std::string>& losses,
+                                    const std::string& alternative);
 
-// The same for a command that needs `yes` without a terminal, and reports the failure.
-// `alternative` completes "pass --yes to confirm, or". nullopt: the command may continue.
+// The same, and reports the failure. nullopt: the command may continue.
 std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
                                       const std::vector<std::string>& losses,
                                       const std::string& alternative);

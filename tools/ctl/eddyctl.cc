@@ -1,5 +1,7 @@
 // eddyctl: the command line of Eddy. Here stand the options that every verb has and what is said to
 // a command line that is wrong; the verbs are in the files named *_commands.cc.
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -478,5 +480,7 @@ ExitCode Main(int argc, char** argv) {
 int main(int argc, char** argv) {
   // A reader that leaves shows as an error of writing, which says more than a signal.
   std::signal(SIGPIPE, SIG_IGN);
+  // Backups, exports and rejected records hold values, and other files hold secrets.
+  umask(S_IRWXG | S_IRWXO);
   return static_cast<int>(eddy::tools::Main(argc, argv));
 }

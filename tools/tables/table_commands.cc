@@ -203,7 +203,8 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
           "After the next write, new backups cannot restore this table to an earlier time.");
     }
   }
-  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
+  if (const auto ended = ConfirmLosses(output, options.yes, losses, "keep the history"))
+    return *ended;
   request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"] = enables;
   const auto answer = api->Call("UpdateContinuousBackups", request);
   if (!answer) return output.Fail(answer.error());

@@ -216,6 +216,10 @@ Checked<void> Verify(const Request& request, const Authorization& given,
 
 }  // namespace
 
+std::string_view AccessKeyIn(const Request& request) {
+  return Authorization(request.Header("authorization")).access_key;
+}
+
 Checked<Identity> Authenticator::Authenticate(const Request& request, WallTime now) {
   const std::string_view header = request.Header("authorization");
   const Authorization given(header);

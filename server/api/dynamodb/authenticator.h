@@ -20,6 +20,9 @@ struct Identity {
   std::string_view region = {};
 };
 
+// The id of the access key that the request claims to be signed with; empty if it is not signed.
+std::string_view AccessKeyIn(const Request& request);
+
 class Authenticator {
  public:
   static constexpr std::chrono::minutes kSkewMax{15};

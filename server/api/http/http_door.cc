@@ -42,10 +42,21 @@ HttpReply TextReply(int status, std::string_view text) {
 }
 
 HttpReply RefuseHost(std::string_view host) {
-  return RefuseInJson(
-      421, fmt::format("this port serves only its own machine, and does not know the name {}: use "
-                       "localhost, or add the name to http_names in [listeners]",
-                       Quoted(host)));
+  return RefuseInJson(421,
+                      fmt::format("this node does not know the name {}: log in, use its address, "
+                                  "or add the name to http_names in [listeners]",
+                                  Quoted(host)));
+}
+
+HttpReply TooManyClients() {
+  return TextReply(503,
+                   "too many clients: close some, ask another node, or raise connections_max or "
+                   "the limit of open files (eddyctl doctor says which)");
+}
+
+// Monitoring systems ask for these by names of their own, and also when the port is full.
+bool IsProbePath(std::string_view path) {
+  return path == "/livez" || path == "/readyz" || path == "/quorumz" || path == "/metrics";
 }
 
 // Null: it has none, or a signature, which DynamoDB's API checks and whose key may be made up.
@@ -148,11 +159,9 @@ void AddIdentity(const wire::Hello* identity, HttpReply* reply) {
 }
 
 HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& request,
-                 std::string_view client_address) {
+                 std::string_view client_address, bool with_names) {
   const std::string_view path = request.path();
-  const bool known = path == "/livez" || path == "/readyz" || path == "/quorumz" ||
-                     path == "/metrics" || path == kStatusPath;
-  if (!known) {
+  if (!IsProbePath(path) && path != kStatusPath) {
     return TextReply(
         404,
         "the paths are / (the web console), /livez, /readyz, /quorumz, /metrics, "
@@ -167,7 +176,8 @@ HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& requ
   if (path == "/quorumz") return TellQuorum(front, request.query());
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8",
-            .body = front->Metrics() + (tables != nullptr ? tables->Metrics() : "")};
+            .body = front->Metrics(with_names) +
+                    (tables != nullptr ? tables->Metrics(with_names) : "")};
   }
   if (path == kStatusPath) {
     return {.type = "application/json",
@@ -181,10 +191,11 @@ HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& requ
 
 class HttpSession final : public Session {
  public:
-  HttpSession(HttpDoor* door, Outlet* outlet, std::string from)
+  HttpSession(HttpDoor* door, Outlet* outlet, std::string from, bool only_probes)
       : door_(door),
         outlet_(outlet),
         from_(std::move(from)),
+        only_probes_(only_probes),
         number_(door->next_session_++),
         reader_(door->options_.value_bytes_max, wire::kAdminArgumentsBytesMax) {
     door_->sessions_.emplace(number_, this);
@@ -248,16 +259,16 @@ class HttpSession final : public Session {
   };
 
   void OnRequest(HttpRequest request) {
-    const Asked asked{.keep_alive = request.keep_alive, .head = request.method == HTTP_HEAD};
+    const Asked asked{.keep_alive = request.keep_alive && !only_probes_,
+                      .head = request.method == HTTP_HEAD};
+    const bool is_probe = IsProbePath(request.path()) && !IsDynamoDbRequest(request);
+    if (only_probes_ && !is_probe) return Reply(TooManyClients(), asked);
     const bool is_test_cluster = door_->options_.is_test_cluster;
     member_origin_ = is_test_cluster && !IsPagePath(request.path())
                          ? MemberOrigin(request, door_->front_->layout())
                          : std::string();
-    const std::optional<HttpHosts>& hosts = door_->options_.hosts;
-    if (hosts && !request.host.empty() && !hosts->Knows(request.host)) {
-      if (IsDynamoDbRequest(request)) return Reply(RefuseDynamoDbRequest(request, 421), asked);
-      return Reply(RefuseHost(request.host), asked);
-    }
+    const std::optional<HttpReply> foreign = RefuseUnknownHost(request);
+    if (foreign && !is_probe) return Reply(*foreign, asked);
     if (!member_origin_.empty() && request.method == HTTP_OPTIONS) {
       return Reply(ConsolePreflight(), asked);
     }
@@ -301,7 +312,8 @@ class HttpSession final : public Session {
     }
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
     if (!IsKvPath(request.path())) {
-      HttpReply reply = TellOf(door_->front_, door_->tables_.get(), request, from_);
+      const bool with_names = !foreign && MaySeeBucketNames(authority, {*user, from_});
+      HttpReply reply = TellOf(door_->front_, door_->tables_.get(), request, from_, with_names);
       if (request.path() == "/livez") AddIdentity(door_->options_.identity, &reply);
       return Reply(reply, asked);
     }
@@ -328,6 +340,31 @@ class HttpSession final : public Session {
                             const auto session = door->sessions_.find(number);
                             if (session != door->sessions_.end()) session->second->OnReply(reply);
                           });
+  }
+
+  // Only a secret counts as a login, because a page can name any user that needs no password.
+  std::optional<HttpReply> RefuseUnknownHost(const HttpRequest& request) const {
+    const std::optional<HttpHosts>& hosts = door_->options_.hosts;
+    if (!hosts || request.host.empty() || hosts->Knows(request.host)) return std::nullopt;
+    const bool is_for_tables = door_->tables_ != nullptr && IsDynamoDbRequest(request);
+    if (is_for_tables && door_->tables_->IsSigned(request)) return std::nullopt;
+    if (Authority* const authority = door_->options_.authority) {
+      const auto user = HttpUser(authority, request, *outlet_, from_);
+      // The page and DynamoDB's API have their own ways to ask for a login.
+      const auto ask_for_login = [&](const Error& error) -> std::optional<HttpReply> {
+        if (is_for_tables || IsPagePath(request.path())) return std::nullopt;
+        return HttpDenied(error, IsFromPage(request));
+      };
+      if (!user) return ask_for_login(user.error());
+      if (authority->RightsOf({*user, from_}) == nullptr) {
+        return ask_for_login({Code::kDenied, std::string(kMustLogIn), Reason::kMustLogIn});
+      }
+      const access::User* const named = authority->Find(*user);
+      if (named != nullptr && (!named->no_password() || *user == outlet_->certified_name())) {
+        return std::nullopt;
+      }
+    }
+    return is_for_tables ? RefuseDynamoDbRequest(request, 421) : RefuseHost(request.host);
   }
 
   std::optional<HttpReply> RefuseBrowser(const HttpRequest& request) const {
@@ -535,6 +572,7 @@ class HttpSession final : public Session {
   HttpDoor* const door_;
   Outlet* const outlet_;
   const std::string from_;
+  const bool only_probes_;
   const uint64_t number_;
   HttpReader reader_;
   std::optional<Asked> asked_;
@@ -559,7 +597,11 @@ HttpDoor::HttpDoor(Front* front, HttpOptions options)
 HttpDoor::~HttpDoor() = default;
 
 std::unique_ptr<Session> HttpDoor::MakeSession(Outlet* outlet, std::string from) {
-  return std::make_unique<HttpSession>(this, outlet, std::move(from));
+  return std::make_unique<HttpSession>(this, outlet, std::move(from), /*only_probes=*/false);
+}
+
+std::unique_ptr<Session> HttpDoor::MakeProbeSession(Outlet* outlet, std::string from) {
+  return std::make_unique<HttpSession>(this, outlet, std::move(from), /*only_probes=*/true);
 }
 
 void HttpDoor::ReviewConnections(const RevokedUsers& revoked) {
@@ -574,14 +616,6 @@ std::string_view HttpDoor::Date() {
     date_ = HttpDate(now);
   }
   return date_;
-}
-
-std::string HttpDoor::FullReply() {
-  return FormatHttp(
-      TextReply(503,
-                "too many clients: close some, ask another node, or raise connections_max or the "
-                "limit of open files (eddyctl doctor says which)"),
-      false, false, {});
 }
 
 std::string StatusJson(const wire::NodeStatus& status, const ring::Layout& layout,

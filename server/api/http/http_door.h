@@ -40,9 +40,10 @@ class TableService;
 
 struct HttpOptions {
   size_t value_bytes_max = kValueBytesMax;
-  Authority* authority = nullptr;       // borrowed; null: everybody may do everything
-  ChangeHub* followers = nullptr;       // borrowed; null: nobody can follow
-  std::optional<HttpHosts> hosts = {};  // requests for others are refused; nullopt: for nobody
+  Authority* authority = nullptr;  // borrowed; null: everybody may do everything
+  ChangeHub* followers = nullptr;  // borrowed; null: nobody can follow
+  // Requests for others need a login, except for probes and metrics. nullopt: no check.
+  std::optional<HttpHosts> hosts = {};
   // Likewise, of orders that a browser sends for somebody who is not logged in.
   std::optional<HttpHosts> hosts_of_orders = {};
   TableService* tables = nullptr;              // borrowed; null: there are none
@@ -63,8 +64,8 @@ class HttpDoor {
 
   // `from`: the client's address.
   std::unique_ptr<Session> MakeSession(Outlet* outlet, std::string from = {});
-  // For a client over the limit of connections.
-  static std::string FullReply();
+  // For a connection over the limit. It answers one request, and refuses all but probes and metrics.
+  std::unique_ptr<Session> MakeProbeSession(Outlet* outlet, std::string from);
   // After users have changed: ends the event streams and long polls that are no longer allowed.
   void ReviewConnections(const RevokedUsers& revoked);
 

@@ -66,8 +66,9 @@ HttpHosts::HttpHosts(std::vector<std::string> names, std::string hosts_file)
 bool HttpHosts::Knows(std::string_view host) const {
   const std::string name = NameOf(host);
   sockaddr_storage address{};
-  return name == "localhost" || name.ends_with(".localhost") || NumericAddress(name, 0, &address) ||
-         std::ranges::find(names_, name) != names_.end() || hosts_file_->Has(name);
+  return !host.contains('.') || name == "localhost" || name.ends_with(".localhost") ||
+         NumericAddress(name, 0, &address) || std::ranges::find(names_, name) != names_.end() ||
+         hosts_file_->Has(name);
 }
 
 std::vector<std::string> SplitNames(std::string_view text) {

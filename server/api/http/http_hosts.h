@@ -1,6 +1,6 @@
-// By which names a door on loopback is called. Its machine's browsers reach it, and a web page may
-// have its own name point to 127.0.0.1: its scripts would then read and write here as if this were
-// the server that they came from. The request's Host has that name, and by it they are refused.
+// The host names of this node. A web page can make its own name resolve to the node's address (DNS
+// rebinding), and its scripts could then read and write here through the visitor's browser. The
+// Host header has that name, so requests without a login are refused for it.
 #pragma once
 
 #include <memory>
@@ -16,8 +16,8 @@ class HttpHosts {
   // again on another thread after a request for a name that is not known otherwise.
   explicit HttpHosts(std::vector<std::string> names, std::string hosts_file = "/etc/hosts");
 
-  // `host` with or without a port, as a Host header has it. Addresses are always known, since
-  // nobody can make them point elsewhere, and so are localhost and the names below it.
+  // `host` with or without a port, as a Host header has it. Addresses, names without a dot and the
+  // names below localhost are always known, because nobody on the internet can own them.
   bool Knows(std::string_view host) const;
 
  private:

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/text/text.h"
+#include "server/api/dynamodb/authenticator.h"
 #include "server/api/dynamodb/caller_identity.h"
 #include "server/api/dynamodb/requests/api_error.h"
 #include "server/api/dynamodb/tables/table_service.h"
@@ -84,7 +85,12 @@ void HttpTables::Read(const HttpRequest& request, const insight::Table& table, s
               });
 }
 
-std::string HttpTables::Metrics() const {
+bool HttpTables::IsSigned(const HttpRequest& request) const {
+  return parts_.authority != nullptr && parts_.authority->FindAccessKey(dynamodb::AccessKeyIn(
+                                            {.headers = request.headers, .body = {}})) != nullptr;
+}
+
+std::string HttpTables::Metrics(bool with_names) const {
   MetricsPage page;
   page.Family("eddy_dynamodb_requests_total", "counter",
               "Requests to DynamoDB's API. Labels: operation, and outcome (ok, invalid, "
@@ -116,7 +122,7 @@ std::string HttpTables::Metrics() const {
       "eddy_table_unrecognized_retries_total",
       "Writes that an SDK repeated and that may have taken effect twice, as in a global table.",
       counters.unrecognized_retries);
-  AddStreamMetrics(&page, HealthOfStreams(parts_.tables->ReportStreams()));
+  AddStreamMetrics(&page, HealthOfStreams(parts_.tables->ReportStreams()), with_names);
   return page.text();
 }
 

@@ -35,7 +35,9 @@ class HttpTables {
             std::string_view from, Done done);
 
   // Families for the end of /metrics.
-  std::string Metrics() const;
+  std::string Metrics(bool with_names) const;
+  // Whether it names one of the cluster's access keys, so that Handle checks its signature.
+  bool IsSigned(const HttpRequest& request) const;
 
  private:
   const dynamodb::Api::Parts parts_;

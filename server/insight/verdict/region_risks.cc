@@ -39,11 +39,22 @@ std::string EqualSharesOf(const BucketRules& rules, const BucketClass& buckets) 
   return text;
 }
 
-std::vector<Command> CommandsToSpanRegions(const BucketRules& rules,
-                                           const std::vector<const BucketClass*>& exposed) {
-  constexpr size_t kCommandsMax = 5;
-  std::map<std::string, std::string> wanted;  // regions by bucket
-  for (const BucketClass* buckets : exposed) {
+std::vector<const BucketClass*> ClassesAtRegionRisk(const BucketRules& rules) {
+  std::vector<const BucketClass*> exposed;
+  if (RegionsWithData(rules.layouts[rules.reading]).size() < 2) return exposed;
+  for (const BucketClass& buckets : rules.classes) {
+    if (buckets.linearizable && !buckets.names_regions && SharesOf(rules, buckets).size() == 1) {
+      exposed.push_back(&buckets);
+    }
+  }
+  return exposed;
+}
+
+}  // namespace
+
+std::map<std::string, std::string> RegionsThatEndRisk(const BucketRules& rules) {
+  std::map<std::string, std::string> wanted;
+  for (const BucketClass* buckets : ClassesAtRegionRisk(rules)) {
     const std::string regions = EqualSharesOf(rules, *buckets);
     if (buckets->names.empty()) wanted.emplace("NAME", regions);
     for (const std::string& name : buckets->names) wanted.emplace(name, regions);
@@ -66,8 +77,15 @@ std::vector<Command> CommandsToSpanRegions(const BucketRules& rules,
     std::erase_if(wanted, inherits);
     wanted.emplace("redis", regions);
   }
+  return wanted;
+}
+
+namespace {
+
+std::vector<Command> CommandsToSpanRegions(const BucketRules& rules) {
+  constexpr size_t kCommandsMax = 5;
   std::vector<Command> commands;
-  for (const auto& [name, regions] : wanted) {
+  for (const auto& [name, regions] : RegionsThatEndRisk(rules)) {
     // Unused databases must not displace the tables, which come last.
     if (commands.size() >= kCommandsMax && name != kBuiltInParent) continue;
     if (name.empty()) {
@@ -167,15 +185,10 @@ BucketNames BucketsInOneRegion(const BucketRules& rules) {
 std::optional<RegionRisk> FindRegionRisk(const BucketRules& rules) {
   const ring::Layout& layout = rules.layouts[rules.reading];
   const size_t regions = RegionsWithData(layout).size();
-  std::vector<const BucketClass*> exposed;
+  const std::vector<const BucketClass*> exposed = ClassesAtRegionRisk(rules);
+  if (exposed.empty()) return std::nullopt;
   BucketNames names;
-  for (const BucketClass& buckets : rules.classes) {
-    if (!buckets.linearizable || buckets.names_regions || SharesOf(rules, buckets).size() != 1)
-      continue;
-    exposed.push_back(&buckets);
-    names.Add(buckets);
-  }
-  if (regions < 2 || exposed.empty()) return std::nullopt;
+  for (const BucketClass* buckets : exposed) names.Add(*buckets);
   const std::string_view outage =
       regions == 2 ? ", and with only two regions requests fail while either is down" : "";
   return RegionRisk{
@@ -183,7 +196,7 @@ std::optional<RegionRisk> FindRegionRisk(const BucketRules& rules) {
               ", and would not survive its loss",
       .advice = {"to store this data in every region, run: {} (each request then waits for another "
                  "region{}){}",
-                 CommandsToSpanRegions(rules, exposed), outage, SayHowToGiveUpLog(rules, exposed)}};
+                 CommandsToSpanRegions(rules), outage, SayHowToGiveUpLog(rules, exposed)}};
 }
 
 std::vector<std::string> WarnOfRegionOutage(const BucketRules& rules, const std::string& region) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +36,8 @@ struct RegionRisk {
 };
 // The data that only one of several regions stores, although the operator has not restricted it.
 std::optional<RegionRisk> FindRegionRisk(const BucketRules& rules);
+// The values of `regions`, by bucket, that store all such data in every region.
+std::map<std::string, std::string> RegionsThatEndRisk(const BucketRules& rules);
 
 // Sentences about the buckets that stay unavailable while the region is down, even if another one
 // is promoted.

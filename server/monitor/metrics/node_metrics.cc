@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/database_properties.h"
 #include "base/ordered_bucket.h"
 #include "base/text/text.h"
 #include "server/api/changes/change_hub.h"
@@ -106,18 +107,22 @@ void AddStaleness(MetricsPage* page, const node::Staleness& staleness) {
   }
 }
 
-void AddBucketRequests(MetricsPage* page, const MonitoredParts& parts) {
+void AddBucketRequests(MetricsPage* page, const MonitoredParts& parts, bool with_names) {
+  const std::vector<std::string> databases = ColocatedDatabases();
   const insight::HiddenNames names = HiddenNamesOf(parts.cluster.settings());
   BucketRequests::ByBucket by_label = {{"other", {}}};
   for (const auto& [bucket, counts] : parts.shard.bucket_requests().counts()) {
     const std::string label = IsOrderedBucket(bucket) ? names.Bucket(bucket) : bucket;
-    BucketRequests::Counts& sum = by_label[label.empty() || !IsUtf8(label) ? "other" : label];
+    const bool is_named =
+        with_names ? !label.empty() && IsUtf8(label) : std::ranges::count(databases, bucket) > 0;
+    BucketRequests::Counts& sum = by_label[is_named ? label : "other"];
     sum.ok += counts.ok;
     sum.failed += counts.failed;
   }
   page->Family("eddy_bucket_requests_total", "counter",
                "Requests to colocated databases, tables and indexes; a batch of commands is one. "
-               "Labels: bucket (other beyond the first 128), and outcome (ok or failed).");
+               "Labels: bucket (other beyond the first 128, or if the caller may not see the "
+               "name), and outcome (ok or failed).");
   for (const auto& [label, counts] : by_label) {
     page->Sample({{"bucket", label}, {"outcome", "ok"}}, counts.ok);
     page->Sample({{"bucket", label}, {"outcome", "failed"}}, counts.failed);
@@ -269,7 +274,7 @@ void AddMemoryAccounts(MetricsPage* page, const MonitoredParts& parts) {
 }  // namespace
 
 std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& parts,
-                        const wire::NodeStatus& status) {
+                        const wire::NodeStatus& status, bool with_names) {
   const Config& config = context.config;
   MetricsPage page;
   AddStatus(&page, status);
@@ -338,9 +343,9 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   AddConnections(&page, parts);
   AddBackgroundWork(&page, parts);
   AddAnswerTimes(&page, parts.shard.node(), context.clock.Read());
-  AddBucketRequests(&page, parts);
+  AddBucketRequests(&page, parts, with_names);
   AddDatabaseLeaders(&page, parts.shard.node());
-  AddStaleness(&page, parts.shard.node().staleness());
+  if (with_names) AddStaleness(&page, parts.shard.node().staleness());
   page.Family("eddy_hint_keys", "gauge",
               "Keys stored on this node as hints for an unreachable replica. Label: peer.");
   AddHints(&page, parts, &storage::HintUsage::rows);

@@ -12,6 +12,6 @@ namespace eddy::server {
 
 // In Prometheus' text format (server/monitor/metrics/metrics.h).
 std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& parts,
-                        const wire::NodeStatus& status);
+                        const wire::NodeStatus& status, bool with_names);
 
 }  // namespace eddy::server

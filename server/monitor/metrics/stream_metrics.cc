@@ -15,21 +15,23 @@ insight::StreamsHealth HealthOfStreams(std::span<const StreamReport> reports) {
   return streams;
 }
 
-void AddStreamMetrics(MetricsPage* page, const insight::StreamsHealth& streams) {
+void AddStreamMetrics(MetricsPage* page, const insight::StreamsHealth& streams, bool with_names) {
   constexpr size_t kTablesLabelledMax = 128;
   insight::StreamsHealth labelled;
   for (const auto& [table, stream] : streams) {
-    labelled[labelled.size() < kTablesLabelledMax ? table : "(other)"].Add(stream);
+    labelled[with_names && labelled.size() < kTablesLabelledMax ? table : "(other)"].Add(stream);
   }
-  page->Family("eddy_stream_delay_seconds", "gauge",
-               "Age of the oldest change on this node that is not in its table's stream yet. "
-               "Label: table, which is (other) beyond the first 128.");
+  page->Family(
+      "eddy_stream_delay_seconds", "gauge",
+      "Age of the oldest change on this node that is not in its table's stream yet. "
+      "Label: table, which is (other) beyond the first 128, or if the caller may not see names.");
   for (const auto& [table, stream] : labelled) {
     page->SampleSeconds({{"table", table}}, stream.delay_ms * 1000);
   }
   page->Family("eddy_stream_bytes", "gauge",
                "Size of the stream shards that this node fills, without replication. Sum it over "
-               "the nodes. Label: table, which is (other) beyond the first 128.");
+               "the nodes. Label: table, which is (other) beyond the first 128, or if the caller "
+               "may not see names.");
   for (const auto& [table, stream] : labelled) page->Sample({{"table", table}}, stream.bytes);
 }
 

@@ -11,6 +11,6 @@ namespace eddy::server {
 
 insight::StreamsHealth HealthOfStreams(std::span<const StreamReport> reports);
 // The number of series is bounded, however many tables there are.
-void AddStreamMetrics(MetricsPage* page, const insight::StreamsHealth& streams);
+void AddStreamMetrics(MetricsPage* page, const insight::StreamsHealth& streams, bool with_names);
 
 }  // namespace eddy::server

@@ -208,7 +208,7 @@ class ExactRestoreTest(unittest.TestCase):
         self.ctl("put", "key", "value", "--bucket", "redis")
         self.ctl("bucket", "set", "redis", "log_databases=true", "--yes")
         self.back_up()
-        ended = self.node.ctl("backup", "restore", self.backups, "--bucket", "redis", "--as", "redis:5", "--json")
+        ended = self.node.ctl("backup", "restore", self.backups, "--bucket", "redis", "--as", "redis:5", "--json", "--yes")
         self.assertEqual(json.loads(done(ended))["settings_restored"], [])
         self.assertIn(b"only database 0", ended.stderr)
         self.assertEqual(self.node.get("key", "--bucket", "redis:5"), "value")

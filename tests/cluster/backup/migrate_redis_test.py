@@ -153,9 +153,9 @@ class DeleteTest(IntoOneNode):
         self.assertEqual(self.run_import(self.old.url + "/1", "--delete", "--yes")["deleted"], 2)
         self.assertEqual((self.keys(0), self.keys(1)), ({"kept"}, set()))
 
-    def test_a_script_is_warned_and_deletes(self):
-        self.assertRegex(self.run_import(self.old.url, "--delete")["said"], r"Warning: .* 2 keys \(2 B\)")
-        self.assertEqual(self.keys(0), {"kept"})
+    def test_a_script_deletes_nothing_without_yes(self):
+        self.assertRegex(self.run_import(self.old.url, "--delete", code=harness.PARTIAL)["error"], r"--yes.* 2 keys \(2 B\)")
+        self.assertEqual(self.keys(0), {"kept", "ours", "ours too"})
 
 
 class ContentsTest(IntoOneNode):

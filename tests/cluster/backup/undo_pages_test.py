@@ -48,8 +48,9 @@ class UndoPagesTest(unittest.TestCase):
         node.kill()
         node.restart()
         self.assertEqual(window(node)["since"], since)
-        purged = node.ctl("compact", "--purge")
-        self.assertEqual((purged.returncode, b"point_in_time" in purged.stderr), (0, True), purged)
+        asked = node.ctl("compact", "--purge")
+        self.assertEqual((asked.returncode, b"point_in_time" in asked.stderr), (harness.USAGE, True), asked)
+        self.ctl(node, "compact", "--purge", "--yes")
         self.assertGreater(window(node)["since"], since)
         node.stop()
         files = [path for path in pathlib.Path(node.directory).rglob("*") if path.is_file()]

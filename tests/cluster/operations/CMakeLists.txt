@@ -1,6 +1,7 @@
 eddy_python_test(announce_test SCRIPT announce_test.py)
 eddy_python_test(bench_faults_test SCRIPT bench_faults_test.py COST 25)
 eddy_python_test(chaos_test SCRIPT chaos_test.py TIMEOUT 600 COST 60 PROCESSORS 2)
+eddy_python_test(bucket_sections_test SCRIPT bucket_sections_test.py)
 eddy_python_test(check_config_test SCRIPT check_config_test.py)
 eddy_python_test(cores_test SCRIPT cores_test.py COST 25)
 eddy_python_test(demo_test SCRIPT demo_test.py COST 10)

@@ -15,24 +15,26 @@ def check(*flags, **settings):
 
 
 class CheckConfigTest(unittest.TestCase):
-    def test_an_open_peer_port_contradicts_insecure_false(self):
+    def test_an_open_peer_port_is_refused(self):
         flags = ("--name", "n1", "--seeds", "n1@127.0.0.1:7401")
-        self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false"), (harness.OK, ""))
-        code, text = check(*flags, "--listen", "0.0.0.0", EDDY_LISTENERS_INSECURE="false")
+        self.assertEqual(check(*flags), (harness.OK, ""))
+        code, text = check(*flags, "--listen", "0.0.0.0")
         self.assertEqual(code, harness.BAD_CONFIG)
         self.assertIn("EDDY_TLS_PEERS=require", text)
 
     def test_a_new_cluster_needs_a_user(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         flags = ("--listen", "0.0.0.0", "--data-dir", folder)
-        code, text = check(*flags, EDDY_LISTENERS_INSECURE="false")
+        code, text = check(*flags)
         self.assertEqual(code, harness.BAD_CONFIG)
-        self.assertIn("user set admin", text)
-        self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false", EDDY_LISTENERS_TRUST_LOCAL="true"), (harness.OK, ""))
-        # Stored data may have users.
-        with harness.Cluster(1) as cluster:
-            flags = ("--listen", "0.0.0.0", "--data-dir", cluster.nodes[0].directory)
-            self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="false"), (harness.OK, ""))
+        self.assertIn("EDDY_FIRST_USER_PASSWORD_FILE", text)
+        self.assertEqual(check(*flags, EDDY_LISTENERS_TRUST_LOCAL="true"), (harness.OK, ""))
+        self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="true"), (harness.OK, ""))
+
+    def test_it_says_what_it_cannot_check_without_the_data_directory(self):
+        ended = subprocess.run((harness.EDDYD, "--check-config", "--listen", "0.0.0.0"), env=harness.daemon_environment(EDDY_BUCKET_carts_R="1"),
+                               cwd=self.enterContext(tempfile.TemporaryDirectory()), capture_output=True, text=True, timeout=60)
+        self.assertRegex(ended.stdout, "warning: .*without a login.*\nwarning: .*were edited.*\nthe configuration is good")
 
     def test_a_tls_file_that_cannot_be_opened_is_not_called_malformed(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())

@@ -10,6 +10,8 @@ import unittest
 import harness
 from harness import EDDYCTL, OK, wait_until
 
+INSECURE = {"EDDY_LISTENERS_INSECURE": "true"}
+
 
 def has_ipv6():
     try:
@@ -44,7 +46,7 @@ class DualStackTest(unittest.TestCase):
     def test_the_image_forms_a_cluster_of_both_families(self):
         hosts = {"n1": "[::1]", "n2": "127.0.0.1", "n3": "[::1]"}
         seeds = ",".join(f"{name}@{host}:{harness.reserve_port()}" for name, host in hosts.items())
-        addresses = [f"{host}:{self.start(name, '--seeds', seeds, '--listen', image_listen())}" for name, host in hosts.items()]
+        addresses = [f"{host}:{self.start(name, '--seeds', seeds, '--listen', image_listen(), settings=INSECURE)}" for name, host in hosts.items()]
         wait_until(lambda: ctl(addresses[0], "status").stdout.startswith(b"SAFE"), "the cluster", 60)
         self.assertEqual(ctl(addresses[1], "put", "key", "value", "-w", "3").returncode, OK)
 
@@ -55,7 +57,7 @@ class DualStackTest(unittest.TestCase):
         wait_until(lambda: min(datagrams()) > 2, "gossip to reach every node")
 
     def test_clients_of_both_families_are_local(self):
-        port = self.start("n1", "--listen", "::", settings={"EDDY_LISTENERS_TRUST_LOCAL": "true", "EDDY_LISTENERS_INSECURE": "false"})
+        port = self.start("n1", "--listen", "::", settings={"EDDY_LISTENERS_TRUST_LOCAL": "true"})
         wait_until(lambda: ctl(f"[::1]:{port}", "health").returncode == OK, "the node")
         for host in ("[::1]", "127.0.0.1"):
             self.assertEqual(ctl(f"{host}:{port}", "put", "key", "value").returncode, OK, host)

@@ -88,17 +88,13 @@ class OperatorTest(unittest.TestCase):
         self.assertEqual({finding["subject"] for finding in found["findings"]},
                          {"nodes", "network", "replicas", "layout", "clocks", "disk", "files", "versions",
                           "configuration", "speed", "keys", "clusters", "access", "buckets", "backups"})
-        other = os.path.join(self.cluster.folder, "other.toml")
-        with open(other, "w", encoding="utf-8") as file:
-            file.write("[background]\nanti_entropy_seconds = 1\n[bucket_defaults]\nn = 5\n")
         self.n3.stop()
-        self.cluster.flags = ("--config", other)
+        self.n3.environment = {"EDDY_LIMITS_VALUE_BYTES_MAX": "1MiB"}
         try:
             self.n3.restart()
-            doctor = self.ask("doctor", code=UNHEALTHY)
-            self.assertIn("bucket_defaults.n is 3 on n1 and n2, 5 on n3", doctor)
+            self.assertRegex(self.n1.ctl("doctor").stdout.decode(), r'value_bytes_max is \S+ on n1 and n2, "?1MiB"? on n3')
         finally:
-            self.cluster.flags = ("--config", self.config)
+            self.n3.environment = {}
             self.n3.stop()
             self.n3.restart()
 

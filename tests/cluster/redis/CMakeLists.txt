@@ -1,7 +1,6 @@
 eddy_python_test(bad_commands_test SCRIPT bad_commands_test.py)
 eddy_python_test(batching_test SCRIPT batching_test.py ARGS BatchingTest COST 8)
 eddy_python_test(busy_node_test SCRIPT busy_node_test.py COST 10 PROCESSORS 4)
-eddy_python_test(cache_limits_test SCRIPT cache_limits_test.py)
 eddy_python_test(cache_test SCRIPT cache_test.py COST 10)
 eddy_python_test(connection_test SCRIPT connection_test.py COST 10)
 eddy_python_test(functions_test SCRIPT functions_test.py)

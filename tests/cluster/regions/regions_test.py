@@ -409,6 +409,25 @@ class ChangesTest(RegionsCase):
         self.us.assert_holds({**self.VALUES, "late": "value"})
         self.wait_for_verdict(self.us, "SAFE")
 
+    def test_a_new_region_needs_a_choice_for_linearizable_data(self):
+        self.start(("eu",), harness.USERS_DEFAULTS | {"EDDY_BUCKET_DEFAULTS_N": "1", "EDDY_BUCKET_redis_N": "1", "EDDY_PARTITIONS": "16"}, "")
+        self.ctl(self.eu, "bucket", "set", "~tables", "n=1", "--yes", "--wait")
+        self.eu.dynamodb("CreateTable", {"TableName": "orders", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                                         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}], "BillingMode": "PAY_PER_REQUEST"})
+        us = self.cluster.add()
+        us.region = "us"
+        us.start()
+        wait_until(lambda: json.loads(self.ctl(self.eu, "region", "list", "--json"))["waiting"], "us to wait")
+        self.assert_refused(self.eu, "pass --yes", "region", "add", "us")
+        self.eu.dynamodb("PutItem", {"TableName": "orders", "Item": {"id": {"S": "first-order"}}})
+        self.assert_refused(self.eu, "--linearizable stay", "region", "add", "us", "--yes")
+        self.ctl(self.eu, "put", "first-job", "waiting", "--bucket", "redis:0")
+        added = self.eu.ctl("region", "add", "us", "--linearizable", "spread", "--yes", "--json", seconds=2 * SECONDS)
+        self.assertEqual(added.returncode, OK, added)
+        self.assertTrue(json.loads(added.stdout)["settled"])
+        self.assertEqual(json.loads(self.ctl(self.eu, "region", "list", "--json"))["not_copied"], [])
+        self.assertEqual([stores(us, text, "") for text in (b"first-order", b"first-job")], [True, True])
+
     def test_a_rename_carries_the_buckets_along(self):
         self.start()
         self.set_bucket("create", "patients", "regions=us")

@@ -3,8 +3,8 @@
 import contextlib
 import http.client
 import os
+import pathlib
 import re
-import shlex
 import subprocess
 import tempfile
 import textwrap
@@ -12,6 +12,8 @@ import unittest
 
 import harness
 from harness import BAD_CONFIG, EDDYCTL, EDDYD, OK, REFUSED
+
+INSECURE = {"EDDY_LISTENERS_INSECURE": "true"}
 
 
 def free_ports(count):
@@ -37,7 +39,7 @@ class AccessTest(unittest.TestCase):
         ended = subprocess.run(self.words(*flags), cwd=self.folder, env=harness.daemon_environment(**settings), capture_output=True,
                                text=True, timeout=60)
         self.assertEqual(ended.returncode, BAD_CONFIG, ended)
-        self.assertIn("insecure = false", ended.stderr)
+        self.assertIn("insecure = true", ended.stderr)
         return ended.stderr
 
     def start(self, *flags, **settings):
@@ -62,65 +64,70 @@ class AccessTest(unittest.TestCase):
                               env=harness.daemon_environment(**environment))
 
     def follow(self, said, *flags):
-        """Does what is said, step by step, and gives what the commands said."""
-        answers = []
+        """Does what is said, step by step, and returns the login of the first user."""
+        settings, output = {}, ""
         for step in re.findall(r" \d\. (.*?);", said):
             if step.startswith("start the node with "):
-                self.start(*flags, EDDY_LISTENERS_INSECURE="false", **dict(re.findall(r"(EDDY_\w+)=(\S+)", step)))
-                continue
-            command = re.match(r"'eddyctl (.*?)'", step).group(1)
-            ended = subprocess.run((EDDYCTL, *shlex.split(command)), cwd=self.folder, capture_output=True, text=True, timeout=60,
-                                   env=harness.daemon_environment())
-            self.assertEqual(ended.returncode, OK, (command, ended))
-            answers.append(ended.stdout)
-        return answers
+                settings = dict(re.findall(r"(EDDY_\w+)=(\S+)", step))
+                self.start(*flags, **settings)
+            elif step.startswith("restart the node without "):
+                del settings[step.split()[-1]]
+                self.start(*flags, **settings)
+            else:
+                output += subprocess.run(re.match(r"'(.*?)'", step)[1], shell=True, check=True, cwd=self.folder, stdout=subprocess.PIPE, text=True,
+                                         timeout=60, env=harness.daemon_environment(PATH=harness.BIN + ":" + os.environ["PATH"])).stdout
+        if file := settings.get("EDDY_FIRST_USER_PASSWORD_FILE"):
+            path = pathlib.Path(self.folder, file)
+            self.assertEqual(path.stat().st_mode & 0o077, 0)
+            return {"EDDY_USER": "admin", "EDDY_PASSWORD": path.read_text(encoding="ascii").strip()}
+        return {"EDDY_USER": "admin", "EDDY_PASSWORD": re.search(r"password (\w{64})", output)[1]}
 
-    def is_closed(self, answers):
+    def assert_closed(self, admin):
         """Everybody has to log in, and the first user can."""
-        admin = {"EDDY_USER": "admin", "EDDY_PASSWORD": re.search(r"password (\w{64})", "".join(answers)).group(1)}
-        self.assertEqual(self.ctl("get", "k").returncode, REFUSED)
+        harness.wait_until(lambda: self.ctl("get", "k").returncode == REFUSED, "the node to require a login")
         self.assertEqual(self.ctl("put", "k", "v", **admin).returncode, OK)
         status = self.ctl("status", **admin)
         self.assertNotIn("may read and change everything", status.stdout)
         self.assertNotIn("can act as a node", status.stdout)
 
-    def test_check_host_refuses_foreign_names_beyond_loopback_too(self):
-        for setting, foreign in (("false", 404), ("true", 421)):
-            self.start("--peer-port", str(self.peer), EDDY_LISTENERS_CHECK_HOST=setting)
+    def test_foreign_names_are_refused_beyond_loopback_too(self):
+        for setting, foreign in (("false", 404), ("", 421)):
+            self.start("--peer-port", str(self.peer), EDDY_LISTENERS_CHECK_HOST=setting, **INSECURE)
             for host, status in (("localhost", 404), ("other.invalid", foreign)):
                 with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http, timeout=60)) as connection:
                     connection.request("GET", "/kv/b/k", headers={"Host": host})
                     self.assertEqual(connection.getresponse().status, status, (setting, host))
 
-    def test_three_commands_give_the_first_node_its_first_user(self):
-        said = self.refused(EDDY_LISTENERS_INSECURE="false")
+    def test_two_steps_give_the_first_node_its_first_user(self):
+        said = self.refused()
         self.assertNotIn("cert", said)
-        self.assertEqual(len(re.findall(r" \d\. ", said)), 3)
-        answers = self.follow(said)
-        self.assertEqual(self.ctl("get", "k").returncode, 3, "this machine is trusted for a while")
-        self.start(EDDY_LISTENERS_INSECURE="false")
-        self.is_closed(answers)
+        self.assertEqual(len(re.findall(r" \d\. ", said)), 2)
+        admin = self.follow(said)
+        self.assert_closed(admin)
+        self.start()
+        self.assert_closed(admin)
 
     def test_where_nodes_reach_it_they_get_certificates_first(self):
         peer = ("--peer-port", str(self.peer))
-        answers = self.follow(self.refused(*peer, EDDY_LISTENERS_INSECURE="false"), *peer)
-        tls = {"EDDY_TLS_PEERS": "require", "EDDY_TLS_CA": "ca.crt", "EDDY_TLS_CERTIFICATE": "n1.crt", "EDDY_TLS_KEY": "n1.key"}
-        self.start(*peer, EDDY_LISTENERS_INSECURE="false", **tls)
-        self.is_closed(answers)
-        self.assertIn("eddyctl cert node", self.refused_again(*peer))
-
-    def refused_again(self, *flags):
-        """Users alone do not help where whoever comes may be a node."""
+        self.assert_closed(self.follow(self.refused(*peer), *peer))
         self.stop()
-        said = self.refused(*flags, EDDY_LISTENERS_INSECURE="false")
-        self.assertNotIn("user set", said)
-        return said
+        said = self.refused(*peer)
+        self.assertIn("eddyctl cert node", said)
+        self.assertNotIn("password", said)
+
+    def test_a_check_finds_an_open_node_while_it_runs_and_the_steps_close_it(self):
+        self.start(**INSECURE)
+        self.assertEqual(self.ctl("user", "set", "admin", "on", "allkeys", "allcommands", ">unused").returncode, OK)
+        said = self.refused("--check-config")
+        self.assert_closed(self.follow(said))
+        checked = subprocess.run(self.words("--check-config"), env=harness.daemon_environment(), capture_output=True, text=True, timeout=60)
+        self.assertEqual(checked.stdout, "the configuration is good\n")
 
     def test_a_replacement_for_the_first_seed_is_not_told_to_create_users(self):
         other, = free_ports(1)
         seeds = ("--seeds", "n1@127.0.0.1:%d,n2@127.0.0.1:%d" % (self.peer, other))
-        self.assertIn("user set", self.refused(*seeds, EDDY_LISTENERS_INSECURE="false"))
-        self.assertNotIn("user set", self.refused(*seeds, "--replace", "n1", EDDY_LISTENERS_INSECURE="false"))
+        self.assertIn("password", self.refused(*seeds))
+        self.assertNotIn("password", self.refused(*seeds, "--replace", "n1"))
 
     def test_a_cluster_begins_closed_and_its_first_user_comes_to_every_node(self):
         """The steps of docs/operate/deploy.md."""
@@ -139,7 +146,7 @@ class AccessTest(unittest.TestCase):
                 (EDDYD, "--name", name, "--seeds", ",".join("%s@127.0.0.1:%d" % (each, ports[each][1]) for each in ports), "--listen", "0.0.0.0",
                  "--data-dir", name, "--native-port", str(native), "--resp-port", str(resp), "--http-port", str(http)),
                 cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                env=harness.daemon_environment(EDDY_LISTENERS_INSECURE="false", EDDY_TLS_PEERS="require", EDDY_TLS_CA="ca.crt",
+                env=harness.daemon_environment(EDDY_TLS_PEERS="require", EDDY_TLS_CA="ca.crt",
                                                EDDY_TLS_CERTIFICATE=name + ".crt", EDDY_TLS_KEY=name + ".key", **settings))
             self.addCleanup(process.wait, 30)
             self.addCleanup(process.terminate)
@@ -163,12 +170,8 @@ class AccessTest(unittest.TestCase):
         harness.wait_until(lambda: run("get", "k", *at("n1"), **admin).stdout == "v", "n1 to be back")
         self.assertEqual(run("get", "k", *at("n1")).returncode, REFUSED)
 
-    def test_nobody_is_locked_out_who_has_not_asked_for_it(self):
-        self.start()
-        self.assertIn("open to other machines without a login", self.log())
-        self.assertIn("may read and change everything", self.ctl("status").stdout)
-        self.assertIn("eddyctl user set", re.sub(r" --node \S+", "", self.ctl("doctor").stdout))
-        self.start(EDDY_LISTENERS_INSECURE="true")
+    def test_an_open_node_is_reported(self):
+        self.start(**INSECURE)
         self.assertIn("may read and change everything", self.ctl("status").stdout, "also where it is meant so")
         self.assertRegex(" ".join(self.ctl("doctor").stdout.split()), "good access .* To require a login")
 
@@ -176,7 +179,7 @@ class AccessTest(unittest.TestCase):
         with open(os.path.join(os.environ["EDDY_ROOT"], "docker", "compose.yml"), encoding="utf-8") as file:
             service = file.read().split("\n  user:\n")[1].split("\n\n")[0]
         script = textwrap.dedent(service.split("- |\n")[1]).replace("$$", "$")
-        self.start()
+        self.start(**INSECURE)
 
         def run(user, password):
             return subprocess.run(("sh", "-c", script), capture_output=True, text=True, timeout=60, env=harness.daemon_environment(
@@ -190,7 +193,7 @@ class AccessTest(unittest.TestCase):
             self.assertEqual(self.ctl("user", "list", EDDY_USER="ann", EDDY_PASSWORD="a secret").returncode, OK)
 
     def test_a_password_of_the_default_user_is_asked_for(self):
-        self.start()
+        self.start(**INSECURE)
         said = self.ctl("user", "set", "default", "resetpass", "--new-password")
         password = re.search(r"password (\w{64})", said.stdout).group(1)
         self.assertEqual(self.ctl("get", "k").returncode, REFUSED)

@@ -18,7 +18,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 
 import local_cluster  # noqa: E402
 from local_cluster import (END_SECONDS, HTTP, NATIVE, PEER, PORTS, READY_SECONDS, RESP, SHARD, STANDALONE,  # noqa: E402, F401
-                           daemon_environment, reserve_network, reserve_port, wait_until)
+                           USERS_DEFAULTS, daemon_environment, reserve_network, reserve_port, wait_until)
 
 BIN = os.environ["EDDY_BIN"]
 EDDYD = os.path.join(BIN, "eddyd")

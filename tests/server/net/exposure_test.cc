@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include "storage/memory_engine.h"
-#include "tests/server/test_context.h"
 
 namespace eddy::server {
 namespace {
@@ -22,31 +21,30 @@ class ExposureTest : public testing::Test {
   Config config_;
   Authority authority_{[] { return Now(); }, false};
   storage::MemoryEngine engine_;
-  RecordedLog log_;
 };
 
 TEST_F(ExposureTest, ANodeOnLoopbackIsOpenToNobody) {
   config_.listen = "127.0.0.1";
-  config_.insecure = false;
   Exposure exposure = Make();
   EXPECT_FALSE(exposure.open_to_clients());
   EXPECT_FALSE(exposure.open_to_peers());
   EXPECT_TRUE(exposure.CheckStart(&engine_).has_value());
 }
 
-TEST_F(ExposureTest, AnOpenNodeWarnsUnlessItIsMeantToBeOpen) {
+TEST_F(ExposureTest, ANodeOnANetworkAddressIsOpenOnlyIfItIsMeantToBe) {
   Exposure exposure = Make();
-  EXPECT_TRUE(exposure.CheckStart(&engine_).has_value());
-  exposure.Warn(&log_);
-  EXPECT_THAT(log_.Take(), testing::ElementsAre(testing::HasSubstr("open to other machines")));
+  const Caller stranger{kDefaultUser, "192.0.2.9:4711"};
+  EXPECT_FALSE(exposure.CheckStart(&engine_).has_value());
+  EXPECT_EQ(authority_.RightsOf(stranger), nullptr);
+  EXPECT_TRUE(exposure.WarnOfShutOutClients().has_value());
   config_.insecure = true;
-  exposure.Warn(&log_);
-  EXPECT_THAT(log_.Take(), testing::IsEmpty());
-  EXPECT_TRUE(exposure.open_to_clients());
+  exposure.FollowConfig();
+  EXPECT_TRUE(exposure.CheckStart(&engine_).has_value());
+  EXPECT_NE(authority_.RightsOf(stranger), nullptr);
+  EXPECT_FALSE(exposure.WarnOfShutOutClients().has_value());
 }
 
 TEST_F(ExposureTest, ARefusedStartNamesOnlyTheStepsThatAreLeft) {
-  config_.insecure = false;
   const auto steps = [&] {
     const Status checked = Make().CheckStart(&engine_);
     return checked ? "" : checked.error().text;
@@ -54,8 +52,8 @@ TEST_F(ExposureTest, ARefusedStartNamesOnlyTheStepsThatAreLeft) {
   EXPECT_THAT(steps(), testing::HasSubstr("eddyctl cert ca"));
   config_.tls_peers = TlsMode::kRequire;
   EXPECT_THAT(steps(), testing::Not(testing::HasSubstr("eddyctl cert ca")));
-  EXPECT_THAT(steps(), testing::HasSubstr("user set admin"));
-  config_.trust_local = true;
+  EXPECT_THAT(steps(), testing::HasSubstr("EDDY_FIRST_USER_PASSWORD_FILE"));
+  config_.first_password_file = "password";
   EXPECT_EQ(steps(), "");
 }
 

@@ -87,7 +87,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
   void Publish(wire::Publication publication) override;
   wire::NodeStatus Status() override;
-  std::string Metrics() override { return {}; }
+  std::string Metrics(bool /*with_names*/) override { return {}; }
   const ring::Layout& layout() override { return node_.layout(); }
   Now now() override { return setting_.now(); }
 

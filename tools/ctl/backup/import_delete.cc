@@ -221,7 +221,7 @@ Result<uint64_t> DeleteMissing(const GlobalOptions& global, const DeleteTerms& t
   const std::string loss =
       fmt::format("The keys were imported, and --delete removes {} that the source lacks: {}.",
                   SayKeys(deletion.found(), deletion.found_bytes()), deletion.FoundByBucket());
-  const Status confirmed = WarnOfLosses(output, terms.yes || terms.dry_run, {loss});
+  const Status confirmed = AskAboutLosses(output, terms.yes || terms.dry_run, {loss}, "--dry-run");
   if (Interrupted()) return 0;
   if (!confirmed) {
     return Fail(confirmed.error().code, "nothing was deleted: pass --yes to confirm. " + loss);

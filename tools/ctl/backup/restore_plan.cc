@@ -385,20 +385,13 @@ std::optional<ExitCode> RestorePlan::Explain() const {
 std::optional<ExitCode> RestorePlan::AskConsent(const std::vector<std::string>& losses) const {
   const SettingsPlan& plan = cluster_.plan();
   if (flags_.plan) return ShowPlan(losses);
+  std::vector<std::string> all = copy_losses_;
   if (!plan.readmitted.empty()) {
-    const std::string loss = fmt::format(
+    all.push_back(fmt::format(
         "This gives access to {}, with the passwords of the backup, although that access may "
         "have been revoked on purpose.",
-        Listed(plan.readmitted));
-    if (Status ok = WarnOfLosses(output_, flags_.yes, {loss}); !ok) return output_.Fail(ok.error());
+        Listed(plan.readmitted)));
   }
-  if (losses.empty()) {
-    if (Status ok = WarnOfLosses(output_, flags_.yes, copy_losses_); !ok) {
-      return output_.Fail(ok.error());
-    }
-    return std::nullopt;
-  }
-  std::vector<std::string> all = copy_losses_;
   all.insert(all.end(), losses.begin(), losses.end());
   if (flags_.yes && flags_.options.exact) {
     for (const std::string& loss : all) output_.Note(loss);

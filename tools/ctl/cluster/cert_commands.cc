@@ -1,6 +1,7 @@
 // cert ca, node, client: the certificates of a cluster, as files on this machine.
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -35,10 +36,10 @@ struct CertOptions {
 };
 
 // Never over one that there is: it would be lost.
-Status WriteNew(const std::string& path, const std::string& text, int mode) {
+Status WriteNew(const std::string& path, const std::string& text, mode_t mode) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  const bool written =
-      fd >= 0 && ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
+  const bool written = fd >= 0 && ::fchmod(fd, mode) == 0 &&
+                       ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
   const int error = errno;
   if (fd >= 0) ::close(fd);
   if (written) return {};
@@ -69,7 +70,7 @@ std::string ReadAll(const std::string& path) {
 ExitCode Save(const Output& output, const std::string& base, const tls::Issued& issued,
               const std::string& advice) {
   for (const auto& [path, text, mode] :
-       {std::tuple(base + ".key", issued.key, 0600), {base + ".crt", issued.certificate, 0644}}) {
+       {std::tuple(base + ".key", issued.key, 0600U), {base + ".crt", issued.certificate, 0644U}}) {
     if (Status ok = WriteNew(path, text, mode); !ok) return output.Fail(ok.error());
   }
   if (output.json()) {

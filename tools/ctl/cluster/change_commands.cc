@@ -375,6 +375,8 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
     if (Status ok = CheckRemovedAreDown(global, *status, *plan); !ok)
       return output.Fail(ok.error());
   }
+  if (Status ok = change.check ? change.check(*plan) : Status(); !ok)
+    return output.Fail(ok.error());
   if (!change.note.empty()) output.Note(change.note);
   if (change.without_vote && !skips_vote)
     output.Note("A majority of the members is up, so this removal would need their vote.");
@@ -386,6 +388,13 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);
   if (!ordered) return output.Fail(ordered.error());
+  if (change.sequel) {
+    NoteEndedOrders(output, *ordered);
+    const ExitCode settled = AwaitSettled(global, AddressesOfMembers(*status));
+    if (settled != ExitCode::kOk) return settled;
+    const Status ok = CheckPlanIsInEffect(global, *status, *plan);
+    return ok ? change.sequel() : output.Fail(ok.error());
+  }
   if (*final_step) return Ordered(global, *status, *plan, *ordered, true, *final_step);
   const ExitCode code = Ordered(global, *status, *plan, *ordered, change.wait);
   if (change.loses_writes) RebuildIndexesAfterLoss(global, change.wait && code == ExitCode::kOk);

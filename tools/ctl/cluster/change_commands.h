@@ -21,6 +21,10 @@ struct ImmediateChange {
   bool yes = false;
   bool wait = false;
   std::string note = {};  // shown before the question
+  // May refuse the change before the question.
+  std::function<Status(const nlohmann::ordered_json& plan)> check = nullptr;
+  // A further change, which begins when this one has settled and reports the end of both.
+  FinalStep sequel = nullptr;
   // Runs between the confirmation and the order. If it returns a step, the command waits.
   std::function<Result<FinalStep>(const nlohmann::ordered_json& plan)> prepare = nullptr;
 };

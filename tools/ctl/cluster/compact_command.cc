@@ -203,8 +203,9 @@ ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
   const auto members = MembersToCompact(global, options);
   if (!members) return output.Fail(members.error());
   if (options.purge && !options.keep_history) {
-    const Status confirmed = WarnOfLosses(output, options.yes, LossesOfPurge(global, *members));
-    if (!confirmed) return output.Fail(confirmed.error());
+    const auto losses = LossesOfPurge(global, *members);
+    if (const auto ended = ConfirmLosses(output, options.yes, losses, "--keep-history"))
+      return *ended;
   }
   MemberCompactions states = options.purge ? StartPurges(global, *members, options.keep_history)
                                            : AskCompactions(global, *members, "compact.start");

@@ -230,9 +230,8 @@ client::Address AddressOfSelf(const wire::NodeStatus& status) {
   return members.empty() ? client::Address() : members.front();
 }
 
-ExitCode WaitUntilSettled(const GlobalOptions& global,
-                          const std::vector<client::Address>& addresses,
-                          const FinalStep& final_step) {
+static ExitCode AwaitMoves(const GlobalOptions& global,
+                           const std::vector<client::Address>& addresses, Moving& moving) {
   const Output& output = global.output;
   // An order begins to show only a moment after it was given.
   constexpr int kLooksSettled = 3;
@@ -241,7 +240,6 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   auto answered_at = std::chrono::steady_clock::now();
   std::vector<client::Address> members = addresses;
   int settled = 0;
-  Moving moving;
   std::map<std::string, int> looks_missed;
   const auto waited = WaitFor(output, "comparisons", [&]() -> Result<HowFar> {
     try {
@@ -272,10 +270,22 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
                                 : fmt::format("{}", fmt::join(moving.awaited, ", "))));
     return ExitCode::kInterrupted;
   }
-  if (const ExitCode code = final_step ? final_step() : ExitCode::kOk; code != ExitCode::kOk)
-    return code;
-  PrintSettled(output, moving);
   return ExitCode::kOk;
+}
+
+ExitCode AwaitSettled(const GlobalOptions& global, const std::vector<client::Address>& addresses) {
+  Moving moving;
+  return AwaitMoves(global, addresses, moving);
+}
+
+ExitCode WaitUntilSettled(const GlobalOptions& global,
+                          const std::vector<client::Address>& addresses,
+                          const FinalStep& final_step) {
+  Moving moving;
+  ExitCode code = AwaitMoves(global, addresses, moving);
+  if (code == ExitCode::kOk && final_step) code = final_step();
+  if (code == ExitCode::kOk) PrintSettled(global.output, moving);
+  return code;
 }
 
 ExitCode WaitForAllOrders(const GlobalOptions& global,

@@ -27,6 +27,8 @@ using FinalStep = std::function<ExitCode()>;
 ExitCode WaitUntilSettled(const GlobalOptions& global,
                           const std::vector<client::Address>& addresses,
                           const FinalStep& final_step = nullptr);
+// The same, but it does not report success.
+ExitCode AwaitSettled(const GlobalOptions& global, const std::vector<client::Address>& addresses);
 
 // As WaitUntilSettled, but it fails if an accepted order ends meanwhile without being carried out,
 // or has failed and was not dismissed.

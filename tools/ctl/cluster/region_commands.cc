@@ -21,6 +21,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/change_commands.h"
+#include "tools/ctl/cluster/linearizable_regions.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
@@ -39,6 +40,7 @@ using insight::RegionView;
 struct RegionOptions {
   std::string region;
   std::string to;
+  std::string linearizable;
   bool lost = false;
   bool without_vote = false;
   bool insist = false;
@@ -140,6 +142,18 @@ ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind
           .plan = options.plan,
           .yes = options.yes,
           .wait = options.wait};
+}
+
+ExitCode AddRegion(const GlobalOptions& global, const RegionOptions& options) {
+  ImmediateChange change = RegionChange(options, "join");
+  if (options.linearizable.empty()) {
+    change.check = [&](const Json& plan) { return CheckNoLinearizableData(global, plan); };
+  } else if (options.linearizable == "spread") {
+    change.note =
+        "Once the region has joined, this command spreads the linearizable data and waits.";
+    change.sequel = [&] { return SpreadLinearizableData(global); };
+  }
+  return ChangeAtOnce(global, change);
 }
 
 // The steps of a rename are in server/admin/changes/region_rename.h.
@@ -355,9 +369,12 @@ void AddRegionCommands(Verb app) {
   };
   const auto [add, adding] =
       add_verb("add", "Admit all waiting nodes of a new region, and copy the data there");
-  add.Does([options = adding](const GlobalOptions& global) {
-    return ChangeAtOnce(global, RegionChange(*options, "join"));
-  });
+  add.Take(
+         "--linearizable", &adding->linearizable,
+         "Whether linearizable data stays in the first region or spreads over all; needed if there "
+         "is such data")
+      .OneOf({"stay", "spread"});
+  add.Does([options = adding](const GlobalOptions& global) { return AddRegion(global, *options); });
   const auto [rename, renaming] =
       add_verb("rename", "Rename a region, such as 'default' in a cluster that had none");
   rename.Take("NAME", &renaming->to, "Its new name").Required();

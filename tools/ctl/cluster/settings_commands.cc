@@ -162,7 +162,8 @@ ExitCode SetUndoHours(const GlobalOptions& global, const SetSettingOptions& opti
     losses.push_back(fmt::format("Table {} no longer gets its RecoveryPeriodInDays of {}.",
                                  setting.substr(setting.find('/') + 1), shown.at(days).dump()));
   }
-  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
+  if (const auto ended = ConfirmLosses(output, options.yes, losses, "keep the history"))
+    return *ended;
   const auto version = ChangeSetting(global, name, seen, hours);
   if (!version) return output.Fail(version.error());
   if (output.json()) {

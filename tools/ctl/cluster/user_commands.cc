@@ -158,8 +158,9 @@ ExitCode SetUser(const GlobalOptions& global, const UserOptions& options) {
       access::ApplyTypedRules(*before, std::vector<std::string_view>(rules.begin(), rules.end()));
   if (!user) return output.Fail(user.error());
   if (!options.yes && OpensAccess(*settings, *before, *user, rules)) {
-    const Status ok = WarnOfLosses(output, false, {SayOpening(global, options.name, *user)});
-    if (!ok) return output.Fail(ok.error());
+    const std::string loss = SayOpening(global, options.name, *user);
+    if (const auto ended = ConfirmLosses(output, false, {loss}, "require a password"))
+      return *ended;
   }
   const auto version = ChangeSetting(global, setting, seen, user->Stored());
   if (!version) return output.Fail(version.error());

@@ -165,7 +165,6 @@ ExitCode FinishMove(const GlobalOptions& global, const Json& values,
   return code;
 }
 
-// A script needs --yes only to move keys, or for a size that seems to lack its unit.
 std::optional<ExitCode> ConfirmBucketChange(const Output& output, const BucketOptions& options,
                                             bool moves_keys, std::vector<std::string> losses) {
   const Json limit = WithProperties(Json::object(), options.properties)->value("bytes_max", Json());
@@ -174,13 +173,10 @@ std::optional<ExitCode> ConfirmBucketChange(const Output& output, const BucketOp
     return ConfirmLosses(output, options.yes, losses,
                          fmt::format("add a unit, as in bytes_max={}MiB", limit.dump()));
   }
-  if (moves_keys) {
-    return losses.empty()
-               ? AskToContinue(output, options.yes, "Make this change?", "--plan to preview")
-               : ConfirmLosses(output, options.yes, losses, "--plan to preview");
+  if (moves_keys && losses.empty()) {
+    return AskToContinue(output, options.yes, "Make this change?", "--plan to preview");
   }
-  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
-  return std::nullopt;
+  return ConfirmLosses(output, options.yes, losses, "--plan to preview");
 }
 
 // Repeats `ask` if `values` give a database a log, because a node refuses that while it holds hints

@@ -86,7 +86,11 @@ Result<std::unique_ptr<ChaosMachines>> MachinesOf(const ChaosFlags& flags,
                 fmt::format("cannot find the program {}: pass its path with --eddyd", eddyd));
   }
   // Another eddyd may be too old for the standalone port.
-  return std::make_unique<ChaosProcesses>(std::move(eddyd), directory, flags.eddyd.empty());
+  // The workloads compare an eventual database with those that they give a log.
+  const Variables settings = {{"EDDY_BOOTSTRAP_DATABASES", "eventual"},
+                              {"EDDY_BOOTSTRAP_FAILOVER", "any"}};
+  return std::make_unique<ChaosProcesses>(std::move(eddyd), directory, flags.eddyd.empty(),
+                                          kChaosCluster, settings);
 }
 
 // The report's files, and what is said of them.

@@ -90,7 +90,7 @@ class RespProgramDoor final : public Front, public Outlet {
     published_.push_back(std::move(publication));
   }
   wire::NodeStatus Status() override { return node_->Status(); }
-  std::string Metrics() override { return {}; }
+  std::string Metrics(bool /*with_names*/) override { return {}; }
   const ring::Layout& layout() override { return node_->layout(); }
   // The time of a replicated log may be ahead of this node's clock.
   Now now() override {

@@ -215,14 +215,16 @@ TEST(HttpHosts, KnowsAddressesAndTheMachinesOwnNames) {
   TempDir directory;
   std::ofstream(directory / "hosts") << "# shop.example\n127.0.0.1 Eddy.Lan eddy # cart.example\n";
   const HttpHosts hosts({"n1", "Node.example"}, directory / "hosts");
-  for (const char* ours : {"localhost", "LOCALHOST:7480", "eddy.localhost", "127.0.0.1",
-                           "127.0.0.9:7480", "[::1]", "[::1]:7480", "10.0.0.1:80", "n1:7480",
-                           "node.example", "node.example.:7480", "eddy.lan", "EDDY:7480"}) {
+  for (const char* ours :
+       {"localhost", "LOCALHOST:7480", "eddy.localhost", "127.0.0.1", "127.0.0.9:7480", "[::1]",
+        "[::1]:7480", "10.0.0.1:80", "n1:7480", "node.example", "node.example.:7480", "eddy.lan",
+        "EDDY:7480", "service:7480"}) {
     EXPECT_TRUE(hosts.Knows(ours)) << ours;
   }
   for (const char* foreign :
        {"page.example", "page.example:7480", "localhost.page.example", "127.0.0.1.page.example",
-        "shop.example", "cart.example", "n1.example", "notlocalhost", "[page.example]", "#"}) {
+        "shop.example", "cart.example", "n1.example", "not.localhost.example", "[page.example]",
+        "example."}) {
     EXPECT_FALSE(hosts.Knows(foreign)) << foreign;
   }
 }
@@ -234,7 +236,7 @@ TEST(HttpDoor, ADoorForItsOwnMachineIsNotReadOrWrittenThroughAWebPagesName) {
     return fmt::format("PUT /kv/b/k HTTP/1.1\r\n{}Content-Length: 1\r\n\r\nv", host);
   };
   for (const std::string& bytes :
-       {put("Host: page.example:7480\r\n"), Get("http://page.example/readyz"),
+       {put("Host: page.example:7480\r\n"), Get("http://page.example/"),
         std::string("GET /admin/v1/status HTTP/1.1\r\nHost: page.example\r\n\r\n"),
         std::string("POST /admin/v1/log.level HTTP/1.1\r\nHost: page.example\r\nContent-Type: "
                     "application/json\r\nContent-Length: 2\r\n\r\n{}")}) {

@@ -41,7 +41,7 @@ class FakeFront final : public Front {
   wire::NodeStatus Status() override;
   bool HasQuorum(std::string_view) override { return has_quorum; }
   Leaders LeadersOf(std::string_view) override;
-  std::string Metrics() override { return {}; }
+  std::string Metrics(bool /*with_names*/) override { return {}; }
   const ring::Layout& layout() override { return layout_; }
   Now now() override { return now_; }
 

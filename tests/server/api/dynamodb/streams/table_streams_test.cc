@@ -81,7 +81,7 @@ TEST(StreamHealth, MetricsOfManyTablesAreBoundedAndHideNoDelay) {
   for (int number = 1000; number < 2000; ++number) streams[fmt::format("t{}", number)].bytes = 1;
   streams["t1999"].delay_ms = 90'000;
   server::MetricsPage page;
-  server::AddStreamMetrics(&page, streams);
+  server::AddStreamMetrics(&page, streams, /*with_names=*/true);
   EXPECT_EQ(std::ranges::count(page.text(), '{'), 2 * 129);
   EXPECT_THAT(page.text(), HasSubstr("eddy_stream_delay_seconds{table=\"(other)\"} 90"));
   EXPECT_THAT(page.text(), HasSubstr("eddy_stream_bytes{table=\"(other)\"} 872\n"));
