@@ -3,9 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <string_view>
+#include <system_error>
 #include <variant>
 
 #include <fmt/core.h>
@@ -101,6 +103,15 @@ std::optional<std::string> WarnOfIgnoredRegion(const Config& config,
       config.region, ring::ShownRegionName(self->region));
 }
 
+// A service manager does not retry kDataDirectory, but a full disk may have space later.
+Process::Problem ProblemOfDirectory(const Error& error) {
+  for (const int cause : {ENOSPC, EDQUOT}) {
+    if (!error.text.contains(std::generic_category().message(cause))) continue;
+    return {ExitCode::kFailed, error.text + "; free some disk space, and start the node again"};
+  }
+  return {ExitCode::kDataDirectory, error.text};
+}
+
 void AnnounceStart(const Config& config, LogSink* log) {
   WritePidFile(config.pid_file, log);
   TellServiceManager("READY=1");
@@ -172,7 +183,7 @@ std::optional<Process::Problem> Process::Start() {
     return Problem{ExitCode::kConfig, ok.error().text};
   }
   if (Status ok = directory_.Open(memory_, files, &random_); !ok) {
-    return Problem{ExitCode::kDataDirectory, ok.error().text};
+    return ProblemOfDirectory(ok.error());
   }
   if (Status ok = exposure_.CheckStart(directory_.engine()); !ok) {
     return Problem{ExitCode::kConfig, ok.error().text};
@@ -184,7 +195,7 @@ std::optional<Process::Problem> Process::Start() {
     return Problem{ExitCode::kDoor, ok.error().text};
   }
   auto claimed = directory_.Claim(memory_, &random_);
-  if (!claimed) return Problem{ExitCode::kDataDirectory, claimed.error().text};
+  if (!claimed) return ProblemOfDirectory(claimed.error());
 
   listeners_->key_watch().Restore(claimed->expiries, claimed->crashed);
   MakeNode(*std::move(claimed), started_at);
@@ -253,7 +264,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   settings_version_ = cluster_->settings().version();
   const Monitor::Start start{.at = started_at,
                              .after_crash = claimed.crashed,
-                             .reopened = options_.reopened,
+                             .reopened = options_.reopened && directory_.was_salvaged(),
                              .damaged = claimed.identity.damaged};
   shard_.emplace(Shard::Setting{.host = this,
                                 .loop = loop_.uv(),
@@ -478,6 +489,11 @@ void Process::Tick() {
     AdvanceStop();
   } else if (monitor_->disk().RequestSalvage(directory_.engine(), moment.monotonic)) {
     BeginStop(Shutdown::Then::kReopen);
+  } else if (directory_.NeedsReopening()) {
+    log_.Log(LogLevel::kWarning,
+             "the store does not recover from its last error by itself: this node reopens its data "
+             "directory to take writes again");
+    BeginStop(Shutdown::Then::kReopen);
   } else if (const std::optional<unsigned> bits = cluster_->other_partition_bits()) {
     log_.Log(LogLevel::kInfo, fmt::format("the cluster has {} partitions: this node reopens its "
                                           "data directory to use that number",
@@ -545,6 +561,8 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
 
 void Process::OnSignal(int signal) {
   if (signal == SIGHUP) return Reload();
+  // This is final for the service manager, so a node that only reopens must not say it.
+  TellServiceManager("STOPPING=1");
   if (shutdown_.CancelReopen()) {
     return log_.Log(LogLevel::kInfo,
                     "received a signal: exiting instead of reopening the data directory");
@@ -598,7 +616,6 @@ void Process::FinishReload(const Result<Config>& read) {
 }
 
 void Process::BeginStop(Shutdown::Then then) {
-  TellServiceManager("STOPPING=1");
   shutdown_.Begin(clock(), then);
   cluster_->BeginStop(clock_.ReadOwn());
   shard_->node().BeginStop();

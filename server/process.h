@@ -83,7 +83,8 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   // marks the directory as cleanly stopped. A second signal ends the process at once.
   ExitCode Run();
   // After Run: the configuration for a Process that must take this one's place, to rewrite corrupt
-  // files or to use the cluster's number of partitions; nullopt if the node has stopped for good.
+  // files, to take writes again or to use the cluster's number of partitions; nullopt if the node
+  // has stopped for good.
   std::optional<Config> ReopenWith() const;
 
  private:

@@ -36,7 +36,7 @@ eddy_library(eddy_rocks_engine
           rocks/rocks_memtable.cc rocks/salvage/rocks_meta_copy.cc rocks/rocks_open.cc rocks/rocks_options.cc
           rocks/rocks_warning_log.cc
           rocks/rocks_pacer.cc rocks/salvage/rocks_reclaim.cc rocks/salvage/rocks_recovery.cc rocks/salvage/rocks_salvage.cc
-          rocks/wal/rocks_synced_mark.cc
+          rocks/wal/rocks_synced_mark.cc rocks/wal/rocks_removals_copy.cc rocks/salvage/rocks_corrupt_files.cc
           rocks/wal/rocks_log_padding.cc rocks/wal/rocks_log_sizes.cc rocks/rocks_table_format.cc rocks/salvage/rocks_table_scan.cc
           rocks/salvage/rocks_reindex.cc rocks/rocks_block_policy.cc rocks/rocks_table_files.cc rocks/space/rocks_level_sizes.cc
           rocks/space/rocks_deletion.cc rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc

@@ -33,7 +33,7 @@ class Monitor {
   struct Start {
     MonotonicTime at;
     bool after_crash = false;
-    bool reopened = false;                          // by the same system process
+    bool reopened = false;                          // by the same system process, for a salvage
     std::vector<storage::TokenRange> damaged = {};  // when the store was opened
   };
 

@@ -84,6 +84,17 @@ class File {
   const int fd_;
 };
 
+// Also one that was being made or removed when the process ended.
+bool IsCheckpoint(const fs::path& directory) {
+  std::error_code failed;
+  fs::directory_iterator file(directory, failed);
+  if (!failed && directory.extension() == ".tmp") return true;
+  for (; !failed && file != fs::directory_iterator(); file.increment(failed)) {
+    if (file->path().extension() == ".sst" || file->path().filename() == "CURRENT") return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 bool BackupKeeper::IsId(std::string_view id) {
@@ -106,7 +117,13 @@ void BackupKeeper::RemoveLeftovers() {
 
 Status BackupKeeper::Remove() {
   std::error_code error;
-  fs::remove_all(directory_, error);
+  std::error_code ignored;
+  // An operator may have chosen this directory for the backups themselves.
+  for (fs::directory_iterator entry(directory_, ignored), end; !ignored && !error && entry != end;
+       entry.increment(ignored)) {
+    if (IsCheckpoint(entry->path())) fs::remove_all(entry->path(), error);
+  }
+  fs::remove(directory_, ignored);
   if (!error) return {};
   return Fail(Code::kIo, fmt::format("cannot remove {}: {}", directory_, error.message()));
 }

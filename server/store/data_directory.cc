@@ -15,6 +15,7 @@
 #include "storage/memory_engine.h"
 #include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/salvage/rocks_salvage.h"
 #include "storage/trees/kept_trees.h"
 #include "wire/releases.h"
 
@@ -66,6 +67,7 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   }
   std::error_code failed;  // opening the engine reports it
   std::filesystem::create_directories(config.data_dir, failed);
+  was_salvaged_ = storage::SalvageIsAskedFor(config.data_dir);
   auto engine =
       storage::RocksEngine::Open({.path = config.data_dir,
                                   .memory_limit_bytes = memory.engine,
@@ -91,6 +93,7 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   };
   compactor_ = (*engine)->compactor();
   shrink_cache_ = std::bind_front(&storage::RocksEngine::ShrinkCache, &*(*engine));
+  needs_reopening_ = std::bind_front(&storage::RocksEngine::NeedsReopening, engine->get());
   engine_ = *std::move(engine);
   return {};
 }

@@ -49,6 +49,10 @@ class DataDirectory {
   // Null for the engine in memory.
   const BackupKeeper::Make& checkpoint() const { return checkpoint_; }
   storage::Compactor* compactor() const { return compactor_; }
+  // Whether Open has rewritten corrupt files at the request of the last process.
+  bool was_salvaged() const { return was_salvaged_; }
+  // As RocksEngine::NeedsReopening.
+  bool NeedsReopening() const { return needs_reopening_(); }
   // As RocksEngine::ShrinkCache.
   const std::function<void(size_t)>& shrink_cache() const { return shrink_cache_; }
 
@@ -58,6 +62,8 @@ class DataDirectory {
   BackupKeeper::Make checkpoint_;
   storage::Compactor* compactor_ = nullptr;
   std::function<void(size_t)> shrink_cache_ = [](size_t /*bytes*/) {};
+  std::function<bool()> needs_reopening_ = [] { return false; };
+  bool was_salvaged_ = false;
 };
 
 }  // namespace eddy::server

@@ -1,6 +1,7 @@
 #include "storage/rocks/rocks_engine.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdarg>
 #include <filesystem>
 #include <mutex>
@@ -29,6 +30,7 @@
 #include "storage/rocks/space/rocks_level_sizes.h"
 #include "storage/rocks/wal/rocks_log_padding.h"
 #include "storage/rocks/wal/rocks_log_sizes.h"
+#include "storage/rocks/wal/rocks_removals_copy.h"
 
 namespace eddy::storage {
 
@@ -141,6 +143,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   };
   const Result<bool> found = CheckDirectory(options.path, options.create_if_missing);
   if (!found.has_value()) return std::unexpected(found.error());
+  Ballast ballast(options.path);
   Result<Mended> mended = OpenMended(options.path, *found, make_options);
   if (!mended.has_value()) return std::unexpected(mended.error());
   const uint64_t recovered = mended->families->db()->GetLatestSequenceNumber();
@@ -156,7 +159,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
     engine->compactor_ = std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(),
-                                                          recovery.get(), level_sizer.get());
+                                                          recovery.get(), level_sizer.get(), std::move(ballast));
   }
   return engine;
 }
@@ -202,6 +205,7 @@ RocksEngine::RocksEngine(std::unique_ptr<Families> families,
       watch_(std::move(watch)),
       recovery_(std::move(recovery)),
       synced_(std::move(synced)),
+      removals_(synced_ == nullptr ? nullptr : std::make_unique<RemovalsCopy>(families_.get())),
       pacer_(synced_ == nullptr ? nullptr : std::make_unique<RocksPacer>(db_)),
       news_(std::move(news)) {}
 
@@ -285,18 +289,23 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   if (batch_.GetDataSize() > kKeptBatchBytesMax) {
     const rocksdb::WriteBatch freed(std::exchange(batch_, rocksdb::WriteBatch()));
   }
-  if (written.has_value() && logging == Logging::kLogged) logged_ = db_->GetLatestSequenceNumber();
+  if (written.has_value() && logging == Logging::kLogged) {
+    logged_ = db_->GetLatestSequenceNumber();
+    removals_->NoteWritten(batch);
+  }
   return written;
 }
 
 Status RocksEngine::Sync() {
   const uint64_t logged = logged_;
+  const std::optional<std::string> removals = removals_ ? removals_->Changed() : std::nullopt;
   // RocksDB aborts if it is asked to sync a log that it could not append to.
   Status synced = ToStatus(recovery_->LogFailure());
   if (synced.has_value()) synced = ToStatus(db_->SyncWAL());
   // While RocksDB recovers, a log of which the system has dropped something can look synced.
   if (synced.has_value()) synced = ToStatus(recovery_->LogFailure());
   if (synced.has_value()) synced_->Advance(logged);
+  if (synced && removals) removals_->NoteSynced(*removals, std::chrono::steady_clock::now());
   return synced;
 }
 
@@ -501,6 +510,13 @@ EngineHealth RocksEngine::Health() {
     if (!refusal.ok()) health.refuses_writes = ToError(refusal);
   }
   return health;
+}
+
+bool RocksEngine::NeedsReopening() {
+  if (!recovery_->IsStuck()) return false;
+  // Opening writes the memtables to files. If that failed, the node could not even serve reads.
+  std::error_code unknown;
+  return fs::space(db_->GetName(), unknown).available > Usage().memtable_bytes;
 }
 
 Status RocksEngine::AskForSalvage() { return storage::AskForSalvage(db_->GetName()); }

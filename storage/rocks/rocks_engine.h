@@ -28,6 +28,7 @@
 namespace eddy::storage {
 
 class GradualDeletion;
+class RemovalsCopy;
 class TableFiles;
 
 struct RocksEngineOptions {
@@ -94,6 +95,9 @@ class RocksEngine final : public Engine {
   // The block cache gives up so much of its size, but keeps half, which the memtables may take.
   void ShrinkCache(size_t bytes);
 
+  // It takes no writes until it is opened anew, and the disk has the space for that.
+  bool NeedsReopening();
+
   // Null unless it was opened with one.
   Compactor* compactor() const { return compactor_.get(); }
 
@@ -122,6 +126,7 @@ class RocksEngine final : public Engine {
   const std::shared_ptr<Watch> watch_;               // RocksDB keeps listeners as shared pointers
   const std::shared_ptr<RocksRecovery> recovery_;    // as well
   const std::unique_ptr<SyncedMark> synced_;
+  const std::unique_ptr<RemovalsCopy> removals_;  // null where nothing is written
   // Destroyed after the pacer, which cancels what the compactor may be waiting for.
   std::unique_ptr<Compactor> compactor_;
   const std::unique_ptr<RocksPacer> pacer_;  // null where nothing is written

@@ -17,9 +17,11 @@
 #include "storage/damage.h"
 #include "storage/rocks/durable_file.h"
 #include "storage/rocks/rocks_table_format.h"
+#include "storage/rocks/salvage/rocks_corrupt_files.h"
 #include "storage/rocks/salvage/rocks_meta_copy.h"
 #include "storage/rocks/salvage/rocks_salvage.h"
 #include "storage/rocks/wal/rocks_log_check.h"
+#include "storage/rocks/wal/rocks_removals_copy.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
@@ -71,6 +73,11 @@ Status MendLog(const std::string& path, std::string* news) {
         "single bytes of the write-ahead log were corrupt and have been corrected: check the "
         "disk. ";
   }
+  std::set<fs::path> changed;
+  for (const LogChange& change : findings->changes) {
+    if (findings->lost && change.log.extension() == ".log") changed.insert(change.log);
+  }
+  for (const fs::path& log : changed) *news += KeepCorruptFile(log);
   return MendLogs(*findings);
 }
 
@@ -83,6 +90,7 @@ Status RunSalvage(const std::string& path, RocksOptions options, std::string* ne
   }
   *news += fmt::format("{} corrupt files were rewritten; {} of {} hash slots lost records. ",
                        report->bad_tables, report->damaged.size(), 1 << kTokenRangeBits);
+  *news += report->kept;
   return {};
 }
 
@@ -110,6 +118,7 @@ Result<Mended> OpenOnce(const std::string& path, RocksOptions options) {
 Status MarkRanges(const std::string& path, const Families& families, std::string* news) {
   const std::optional<std::vector<TokenRange>> ranges = NotedRanges(path);
   if (!ranges) return {};
+  if (Status restored = RemovalsCopy::Restore(families); !restored) return restored;
   if (Status marked = MarkDamaged(families, *ranges); !marked.has_value()) return marked;
   std::error_code failed;
   fs::remove(RottenLogMarkerOf(path), failed);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <rocksdb/convenience.h>
+
 namespace eddy::storage {
 
 RocksRecovery::~RocksRecovery() { End(); }
@@ -23,12 +25,33 @@ void RocksRecovery::Begin(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* meta) {
 }
 
 void RocksRecovery::End() {
+  rocksdb::DB* db = nullptr;
   {
     const std::lock_guard lock(mutex_);
-    db_ = nullptr;
+    db = std::exchange(db_, nullptr);
   }
   wake_.notify_all();
+  // This also ends a `Resume` that is stuck.
+  if (db != nullptr) rocksdb::CancelAllBackgroundWork(db, /*wait=*/false);
   if (thread_.joinable()) thread_.join();
+}
+
+bool RocksRecovery::IsStuck() {
+  if (!failing_) return false;
+  std::unique_lock lock(mutex_);
+  rocksdb::DB* const db = db_;
+  if (db == nullptr || !resume_active_at_) return false;
+  // The listeners need this mutex, and must not wait for RocksDB's.
+  lock.unlock();
+  uint64_t flushes = 0;
+  uint64_t compactions = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
+  db->GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &compactions);
+  lock.lock();
+  if (!resume_active_at_) return false;
+  const auto now = std::chrono::steady_clock::now();
+  if (flushes + compactions > 0) resume_active_at_ = now;
+  return now - *resume_active_at_ >= kResumeIdleMax;
 }
 
 rocksdb::Status RocksRecovery::Refusal(bool stalled) const {
@@ -111,10 +134,12 @@ void RocksRecovery::Run() {
     rocksdb::DB* const db = db_;
     const uint64_t errors = errors_;
     const bool log_failed = log_failed_;
+    resume_active_at_ = std::chrono::steady_clock::now();
     lock.unlock();
     rocksdb::Status resumed = db->Resume();
     if (resumed.ok() && log_failed) resumed = ReplaceLog(db);
     lock.lock();
+    resume_active_at_.reset();
     // An error that has come since is another one.
     if (resumed.ok() && errors == errors_) {
       stopped_ = rocksdb::Status::OK();

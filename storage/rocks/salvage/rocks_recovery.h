@@ -10,6 +10,9 @@
 //   a compaction                   stops nothing, and is tried again after a pause; only where
 //                                  writes have to wait for it they are refused instead
 //
+// `Resume` waits for ever if a flush was about to begin when the error came, because RocksDB drops
+// that flush but still counts it as scheduled. The database must then be opened anew (IsStuck).
+//
 // What has rotted is no such error, and stays as RocksDB has it. Any thread.
 #pragma once
 
@@ -19,6 +22,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 #include <rocksdb/db.h>
@@ -33,7 +37,7 @@ class RocksRecovery final : public rocksdb::EventListener {
 
   // Before the database is opened: it is to be its listener, and RocksDB's own recoveries are off.
   static void Prepare(const std::shared_ptr<RocksRecovery>& recovery, rocksdb::DBOptions* options);
-  // When it is open; and before it is closed.
+  // When it is open; and before it is closed. End cancels all background work.
   void Begin(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* meta);
   void End();
 
@@ -47,6 +51,8 @@ class RocksRecovery final : public rocksdb::EventListener {
   void ForgetCompactionFailure();
   // Whether anything has failed that is not yet made up for. Costs nothing.
   bool failing() const { return failing_; }
+  // Whether `Resume` has been waiting for seconds although RocksDB does nothing. Ask repeatedly.
+  bool IsStuck();
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status status,
@@ -58,6 +64,7 @@ class RocksRecovery final : public rocksdb::EventListener {
   using Pause = std::chrono::milliseconds;
   static constexpr Pause kResumePauseMin{50};
   static constexpr Pause kResumePauseMax{2'000};
+  static constexpr Pause kResumeIdleMax{3'000};
   static constexpr Pause kCompactionPauseMin{250};
   static constexpr Pause kCompactionPauseMax{30'000};
 
@@ -80,6 +87,8 @@ class RocksRecovery final : public rocksdb::EventListener {
   uint64_t errors_ = 0;         // of the kind that stops writes
   rocksdb::Status compaction_;  // why the last one has failed
   Pause compaction_pause_ = kCompactionPauseMin;
+  // During `Resume`: when it began, or when RocksDB was last seen working.
+  std::optional<std::chrono::steady_clock::time_point> resume_active_at_;
   rocksdb::DB* db_ = nullptr;  // between Begin and End
 
   std::thread thread_;

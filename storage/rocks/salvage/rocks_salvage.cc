@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "storage/rocks/durable_file.h"
+#include "storage/rocks/salvage/rocks_corrupt_files.h"
 #include "storage/rocks/salvage/rocks_meta_copy.h"
 #include "storage/rocks/salvage/rocks_reclaim.h"
 #include "storage/rocks/salvage/rocks_reindex.h"
@@ -157,17 +158,21 @@ Result<rocksdb::ColumnFamilyHandle*> MakeFamily(rocksdb::DB* db, const std::stri
 
 // `*lost`: the ranges of tokens in which something was, or may have been, that is gone.
 Status SalvageSpace(const RocksOptions& options, const ReindexingFileSystem& files, Space space,
-                    Families* families, size_t* bad_tables, std::set<TokenRange>* lost) {
+                    Families* families, SalvageReport* report, std::set<TokenRange>* lost) {
   rocksdb::DB* db = families->db();
   rocksdb::ColumnFamilyHandle* old = families->Of(space);
   if (old == nullptr) return {};
   Result<Tables> sorted = SortTables(*families, files, options, space);
   if (!sorted.has_value()) return std::unexpected(sorted.error());
   Tables& tables = *sorted;
-  *bad_tables += tables.bad.size();
   if (tables.bad.empty()) return {};
   if (space == Space::kMeta) {
     return Fail(Code::kCorruption, "the rows that identify this node are corrupt");
+  }
+  for (const rocksdb::LiveFileMetaData& table : tables.bad) {
+    constexpr size_t kNamedTablesMax = 3;
+    const std::string kept = KeepCorruptFile(PathOf(table));
+    if (++report->bad_tables <= kNamedTablesMax) report->kept += kept;
   }
   if (Status forgotten = ForgetUndoWindows(*families); !forgotten) return forgotten;
   if (space == Space::kUndo) return families->Replace(space, nullptr);
@@ -232,7 +237,7 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
   std::set<TokenRange> ignored;
   for (const Space space : {Space::kMeta, Space::kData, Space::kHints, Space::kUndo}) {
     if (!salvaged.has_value()) break;
-    salvaged = SalvageSpace(options, *files, space, families, &report.bad_tables,
+    salvaged = SalvageSpace(options, *files, space, families, &report,
                             space == Space::kData ? &damaged : &ignored);
   }
   if (!salvaged.has_value()) return std::unexpected(salvaged.error());

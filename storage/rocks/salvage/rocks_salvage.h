@@ -37,6 +37,7 @@ bool SalvageIsAskedFor(const std::string& directory);
 struct SalvageReport {
   size_t bad_tables = 0;
   std::vector<TokenRange> damaged;  // what was marked
+  std::string kept;                 // as KeepCorruptFile says, for the first few tables
 };
 // Of a directory that nobody has open. Leaves it closed, and without `SALVAGE`.
 [[nodiscard]] Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options);

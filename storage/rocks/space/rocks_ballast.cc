@@ -3,27 +3,21 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <cstdlib>
-
 namespace eddy::storage {
 
 void Ballast::Resize(uint64_t bytes) {
-  if (bytes == 0) return Release();
-  if (fd_ < 0) {
-    // Not O_TMPFILE, which overlay and network file systems lack.
-    std::string path = directory_ + "/ballast-XXXXXX";
-    fd_ = ::mkostemp(path.data(), O_CLOEXEC);
-    if (fd_ < 0) return;
-    ::unlink(path.c_str());
-  }
-  const auto size = static_cast<off_t>(bytes);
-  const int failed = bytes < bytes_ ? ::ftruncate(fd_, size) : ::fallocate(fd_, 0, 0, size);
-  if (failed != 0) return Release();
+  if (bytes < bytes_) Release();
+  if (bytes == 0) return;
+  const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd < 0) return;
+  const int failed = ::fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes));
+  ::close(fd);
   bytes_ = bytes;
+  if (failed != 0) Release();
 }
 
 void Ballast::Release() {
-  if (fd_ >= 0) ::close(std::exchange(fd_, -1));
+  ::unlink(path_.c_str());
   bytes_ = 0;
 }
 

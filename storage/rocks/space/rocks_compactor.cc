@@ -37,13 +37,13 @@ std::filesystem::space_info SpaceOfDisk(const std::string& directory) {
 }  // namespace
 
 RocksCompactor::RocksCompactor(const Families* families, TableRewriter* rewriter,
-                               RocksRecovery* recovery, LevelSizer* level_sizer)
+                               RocksRecovery* recovery, LevelSizer* level_sizer, Ballast ballast)
     : families_(*families),
       db_(families->db()),
       rewriter_(*rewriter),
       recovery_(*recovery),
       level_sizer_(*level_sizer),
-      ballast_(db_->GetName()),
+      ballast_(std::move(ballast)),
       thread_([this] { Run(); }) {}
 
 RocksCompactor::~RocksCompactor() {
@@ -114,8 +114,8 @@ void RocksCompactor::WatchSpace() {
 }
 
 void RocksCompactor::SizeBallast(uint64_t disk_bytes, uint64_t free_bytes) {
-  // It grows with the data, so that a small node sets little aside.
-  const uint64_t needed = SumOf(rocksdb::DB::Properties::kCurSizeAllMemTables) +
+  // It grows with the data, so that a small node sets little aside. One step is enough to start.
+  const uint64_t needed = kBallastStepBytes + SumOf(rocksdb::DB::Properties::kCurSizeAllMemTables) +
                           SumOf(rocksdb::DB::Properties::kLiveSstFilesSize);
   const uint64_t wanted =
       std::min({needed, disk_bytes / 8, kBallastBytesMax}) / kBallastStepBytes * kBallastStepBytes;

@@ -34,9 +34,9 @@ namespace eddy::storage {
 
 class RocksCompactor final : public Compactor {
  public:
-  // The arguments outlive it.
+  // The pointers outlive it.
   RocksCompactor(const Families* families, TableRewriter* rewriter, RocksRecovery* recovery,
-                 LevelSizer* level_sizer);
+                 LevelSizer* level_sizer, Ballast ballast);
   // Waits for the flush or the table in progress, unless background work has been cancelled.
   ~RocksCompactor() override;
   RocksCompactor(const RocksCompactor&) = delete;

@@ -12,6 +12,7 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include "base/text/figures.h"
+#include "storage/rocks/salvage/rocks_corrupt_files.h"
 #include "storage/rocks/salvage/rocks_meta_copy.h"
 
 namespace eddy::storage {
@@ -150,6 +151,10 @@ Status PurgeRemovedRows(const Families& families, const PurgeControl& control) {
     old_files.emplace_back(table.db_path + table.name);
   }
   ok = AwaitReaders(control, all_are_gone);
+  if (std::error_code failed; ok) {
+    std::filesystem::remove_all(CorruptFilesOf(db->GetName()), failed);
+    if (failed) ok = Fail(Code::kIo, "cannot remove the kept corrupt files: " + failed.message());
+  }
   // Twice, because a compaction may replace a table between the listing and the removal.
   KeepMetaCopies(families);
   KeepMetaCopies(families);

@@ -6,7 +6,6 @@ import glob
 import json
 import os
 import re
-import shutil
 import subprocess
 import time
 import unittest
@@ -18,12 +17,11 @@ SECONDS = 90
 
 
 def succeeds(node, *command):
-    with node.resp() as client:
-        try:
-            client.ask(*command)
-            return True
-        except harness.RespError:
-            return False
+    """A node that reopens its directory closes its connections."""
+    with contextlib.suppress(harness.RespError, ConnectionError, EOFError), node.resp() as client:
+        client.ask(*command)
+        return True
+    return False
 
 
 @unittest.skipUnless(harness.may_mount(), "no mount namespaces here")
@@ -37,15 +35,6 @@ class DiskFullTest(unittest.TestCase):
     def disk(self, node):
         """The node's data directory as it sees it."""
         return "/proc/%d/root%s" % (node.process.pid, node.directory)
-
-    def kill_and_restart(self, node):
-        """The tmpfs goes with the process, unless somebody has it open; the next process gets a copy on the machine's disk."""
-        disk = os.open(self.disk(node), os.O_RDONLY | os.O_DIRECTORY)
-        self.addCleanup(os.close, disk)
-        node.kill()
-        shutil.copytree("/proc/self/fd/%d" % disk, node.directory, dirs_exist_ok=True)
-        node.wrapper = ()
-        node.restart()
 
     def now(self, asked, node, name):
         status = json.loads(asked.ctl("status", "--json").stdout)
@@ -167,25 +156,32 @@ class DiskFullTest(unittest.TestCase):
                         self.assertTrue(stored == 0 or len(client.ask("GET", "k0")) == 1 << 20)
                     self.assertLess(stored, 10 * DISK_MIB)
                 os.unlink(os.path.join(self.disk(alone), "somebody-elses"))
-
-                def taken():
-                    try:
-                        return client.ask("SET", "after", "x") == b"OK"
-                    except harness.RespError:
-                        return False
-
-                try:
-                    harness.wait_until(taken, "writes to be taken again")
-                except AssertionError:
-                    # Now and then RocksDB waits for ever, and the manual says what to do: docs/operate/recovery.md.
-                    print("started anew")
-                    self.kill_and_restart(alone)
+            harness.wait_until(lambda: succeeds(alone, "SET", "after", "x"), "writes to be taken again")
             with alone.resp() as client:
-                harness.wait_until(lambda: succeeds(alone, "SET", "after", "x"), "a write")
                 for i in range(stored):
                     self.assertEqual(len(client.ask("GET", "k%d" % i)), 1 << 20)
             self.assertEqual(alone.stop(), harness.STOPPED)
             return seen_unready
+
+    def test_a_node_starts_on_a_disk_without_one_free_byte_and_then_reads_and_deletes(self):
+        with harness.Cluster(1, start=False) as cluster:
+            alone = cluster.nodes[0]
+            self.use_small_disk(alone)
+            # This process keeps the disk mounted between two starts of the node.
+            holder = self.enterContext(subprocess.Popen([*alone.wrapper, "sh", "-c", "echo; exec cat"],
+                                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+            holder.stdout.readline()
+            alone.wrapper = ("nsenter", "--preserve-credentials", "-U", "-m", "-t", str(holder.pid))
+            disk = "/proc/%d/root%s" % (holder.pid, alone.directory)
+            cluster.start()
+            alone.put_new({"kept": "value", "deleted": "value"})
+            alone.kill()
+            with open(disk + "/somebody-elses", "wb") as file:
+                os.posix_fallocate(file.fileno(), 0, os.statvfs(disk).f_bavail * os.statvfs(disk).f_frsize)
+            alone.restart()
+            self.assertEqual(alone.get("kept"), "value")
+            self.assertEqual(alone.ctl("del", "deleted").returncode, harness.OK)
+            self.assertIsNone(alone.get("deleted"))
 
     def start_on_small_disks(self, cluster, reserve_percent):
         for node in cluster.nodes:

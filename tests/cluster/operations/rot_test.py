@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import pathlib
+import socket
 import unittest
 
 import harness
@@ -74,6 +75,10 @@ class RotTest(unittest.TestCase):
             size = os.path.getsize(table)
             for part in (3, 5, 8):
                 flip(table, size * part // 10)
+            corrupt = pathlib.Path(table).read_bytes()
+            manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK))
+            manager.bind("\0" + cluster.folder[-80:])
+            n3.environment = {**n3.environment, "NOTIFY_SOCKET": "@" + cluster.folder[-80:]}
             n3.start()
             # Its trees, built at the start, find it; or a client does.
             harness.wait_until(lambda: "corrupt files were rewritten" in n3.log(), "the salvage", MEND_SECONDS)
@@ -84,6 +89,9 @@ class RotTest(unittest.TestCase):
             self.assertGreater(self.now(n3, "partitions_mended"), 0)
             self.assertIn("records have been repaired from the other replicas", n3.log())
             self.assertIsNone(n3.process.poll())
+            # After STOPPING=1, systemd would kill the node.
+            self.assertEqual([manager.recv(100), manager.recv(100)], [b"READY=1"] * 2)
+            self.assertEqual(pathlib.Path(n3.directory, "corrupt", os.path.basename(table)).read_bytes(), corrupt)
             self.assertEqual(self.alone(cluster, n3), KEYS)
 
     def assert_reports_loss(self, node, bucket, named):

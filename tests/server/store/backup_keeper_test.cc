@@ -188,6 +188,16 @@ TEST_F(BackupKeeperTest, RemovesWhatAnEarlierLifeLeft) {
   EXPECT_FALSE(next.holds());
 }
 
+TEST_F(BackupKeeperTest, SparesBackupsThatAnOperatorKeepsInTheSameDirectory) {
+  fs::create_directories(directory_ / "backup/monday/n1");
+  std::ofstream(directory_ / "backup/monday/n1/CURRENT") << "MANIFEST-000005\n";
+  keeper_.RemoveLeftovers();
+  Ask("backup.begin", {{"id", "b1"}});
+  Ask("backup.release", {{"id", "b1"}});
+  EXPECT_FALSE(Lies("b1"));
+  EXPECT_TRUE(Lies("monday/n1/CURRENT"));
+}
+
 TEST(BackupKeeper, ANodeInMemorySaysThatItHasNothingToBackUp) {
   TempDir directory;
   BackupKeeper keeper(directory.path().string(), nullptr);

@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/random.h"
 #include "storage/damage.h"
+#include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
@@ -361,6 +362,8 @@ TEST_F(LogRotTest, APageThatALogHasLostLeavesWhatFollowsAndAllToBeCompared) {
     EXPECT_EQ(found.damaged, kAllRanges);
     EXPECT_GT(found.lost, 0u);
     EXPECT_LT(found.lost, 60u) << "what a page holds, and no more";
+    EXPECT_EQ(LogsHaveRotted(copy), false);
+    EXPECT_EQ(fs::file_size(copy / "corrupt" / log.filename()), bytes);
   }
 }
 
@@ -371,6 +374,28 @@ TEST_F(LogRotTest, ALogThatHasLostItsEndIsFoundOut) {
   const Rows::Found found = Settle(copy);
   EXPECT_GT(found.lost, 0u);
   EXPECT_EQ(found.damaged, kAllRanges);
+}
+
+TEST(Rot, ALogThatHasLostItsEndDoesNotTurnTheRoundsOfTombstoneRemovalBack) {
+  TempDir directory;
+  const auto engine = OpenRocks(directory / "data", kWithLogs);
+  const auto confirm = [&](uint64_t round) {
+    const Write row{Space::kMeta, RemovalsRowKey(), RemovalsRowValue({.confirmed = round})};
+    ASSERT_TRUE(engine->Write({row}, Logging::kLogged).has_value());
+  };
+  confirm(1);
+  ASSERT_TRUE(engine->Flush().has_value());
+  confirm(2);
+  ASSERT_TRUE(engine->Sync().has_value());
+  confirm(3);
+  CopyFiles(directory / "data", directory / "killed");
+  fs::resize_file(FilesEndingWith(directory / "killed", ".log").back(), 0);
+
+  const auto repaired = OpenRocks(directory / "killed", kWithLogs);
+  EXPECT_EQ(ReadDamage(repaired.get()).value().size(), kAllRanges);
+  std::string row;
+  EXPECT_EQ(repaired->Get(Space::kMeta, RemovalsRowKey(), Tier::kDisk, &row), Presence::kFound);
+  EXPECT_EQ(row, RemovalsRowValue({.confirmed = 2}));
 }
 
 // Power loss: of what no sync had covered the disk has got any part, in any order.

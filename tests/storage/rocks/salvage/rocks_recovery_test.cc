@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/env.h>
 
 #include "base/check.h"
 #include "storage/rocks/rocks_engine.h"
@@ -155,6 +157,36 @@ TEST_F(RocksRecoveryTest, GoesOnAfterTheFirstWriteToANewLogHasFailed) {
   EXPECT_TRUE(UntilTaken());
   for (int i = 0; i < 5; ++i) EXPECT_FALSE(Write().has_value());
   Open();
+  ExpectAllThere();
+}
+
+TEST_F(RocksRecoveryTest, ResumesOrAsksToBeReopenedIfTheLogFailsWhileAFlushIsQueued) {
+  // Every thread for flushes waits for the promise.
+  rocksdb::Env* const env = rocksdb::Env::Default();
+  std::promise<void> begin_flushes;
+  const std::shared_future<void> begun = begin_flushes.get_future().share();
+  const auto wait = [](void* future) {
+    const std::unique_ptr<std::shared_future<void>> own(
+        static_cast<std::shared_future<void>*>(future));
+    own->wait();
+  };
+  for (int i = 0; i < env->GetBackgroundThreads(rocksdb::Env::HIGH); ++i) {
+    env->Schedule(wait, new std::shared_future(begun), rocksdb::Env::HIGH);
+  }
+  // More than one memtable holds.
+  for (int i = 0; i < 30; ++i) EXPECT_FALSE(Write().has_value());
+  {
+    const LoweredLimit small(RLIMIT_FSIZE, 100'000);
+    UntilRefused();
+    begin_flushes.set_value();
+  }
+  const auto deadline = steady_clock::now() + kAtMost;
+  while (Write() && !engine_->NeedsReopening()) {
+    ASSERT_LT(steady_clock::now(), deadline);
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  Open();
+  EXPECT_FALSE(Write().has_value());
   ExpectAllThere();
 }
 
