@@ -174,8 +174,19 @@ void Background::PeerDown(OpContext& context, PeerIndex peer) {
 
 bool Background::Copy(OpContext& context, uint64_t token, MonotonicTime since) {
   const uint32_t partition = setting_.topology.layout().PartitionOf({token}).value;
-  const AntiEntropy::Copied copied = anti_entropy_.Copy(context.now.monotonic, partition, since);
-  if (copied == AntiEntropy::Copied::kBegun) trees_.Want(context.now.monotonic, partition);
+  return CopyPartition(context.now.monotonic, partition, since);
+}
+
+bool Background::CopyAll(MonotonicTime now, MonotonicTime since) {
+  bool has_all = true;
+  for (const uint32_t partition : anti_entropy_.partitions())
+    has_all &= CopyPartition(now, partition, since);
+  return has_all;
+}
+
+bool Background::CopyPartition(MonotonicTime now, uint32_t partition, MonotonicTime since) {
+  const AntiEntropy::Copied copied = anti_entropy_.Copy(now, partition, since);
+  if (copied == AntiEntropy::Copied::kBegun) trees_.Want(now, partition);
   return copied == AntiEntropy::Copied::kAll;
 }
 

@@ -98,6 +98,8 @@ class Background {
   size_t StartSync(MonotonicTime now, std::optional<uint32_t> partition) {
     return anti_entropy_.Start(now, partition);
   }
+  // As Node::CopyFromReplicas.
+  bool CopyAll(MonotonicTime now, MonotonicTime since);
   size_t StopSyncs(MonotonicTime now) { return anti_entropy_.Stop(now); }
 
   // Errands that carry records to others: nothing else here does, but for what a node that is quiet
@@ -123,6 +125,7 @@ class Background {
   const Mender& mender() const { return mender_; }
 
  private:
+  bool CopyPartition(MonotonicTime now, uint32_t partition, MonotonicTime since);
   static constexpr uint32_t kBase = uint32_t{1} << 31;
 
   // Runs a handler on an errand, if there is one of this id.

@@ -358,6 +358,9 @@ size_t Node::StartSync(Now now, std::optional<uint32_t> partition) {
   return core_->background.StartSync(now.monotonic, partition);
 }
 size_t Node::StopSyncs(Now now) { return core_->background.StopSyncs(now.monotonic); }
+bool Node::CopyFromReplicas(Now now, MonotonicTime since) {
+  return core_->background.CopyAll(now.monotonic, since);
+}
 const HintBook& Node::hint_book() const { return core_->hints; }
 uint64_t Node::life() const { return core_->lease.lease().boot; }
 const ring::Layout& Node::layout() const { return core_->topology.layout(); }

@@ -216,6 +216,9 @@ class Node {
   // What StartSync began goes back to its usual turn, but for what is under way at this moment: how
   // many comparisons that were left.
   size_t StopSyncs(Now now);
+  // Whether this node has all that the other replicas of its partitions in this region held at
+  // `since`. If not, it copies from them, even with anti-entropy off. Call it until it is true.
+  bool CopyFromReplicas(Now now, MonotonicTime since);
   // For whom there may be hints here, numbered anew in each life of the node.
   const HintBook& hint_book() const;
   // A random number of this start.

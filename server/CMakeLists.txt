@@ -98,6 +98,7 @@ eddy_library(eddy_server
           net/exposure.cc peers/peer_network.cc peers/stored_addresses.cc net/tls_gates.cc
           peers/busy_beacon.cc
           admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc
+          admin/changes/loss_list.cc admin/changes/loss_verifier.cc
           admin/changes/admin_cancel.cc admin/changes/bucket_moves.cc admin/changes/change_gate.cc admin/changes/change_judge.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc store/drop_passes.cc
           api/quorum_view.cc

@@ -421,7 +421,7 @@ void Process::ExchangeViews() {
     shard_->Follow(std::move(view));
     UpdateUndoPolicy();
   }
-  if (loss_marker_.Record(now(), config_, shard_->buckets(), &monitor_->disk().lost_records(),
+  if (loss_marker_.Record(now(), config_, &shard_->node(), &monitor_->disk().lost_records(),
                           &*cluster_, &random_)) {
     cluster_->Follow(shard_->node().report());
   }

@@ -344,12 +344,6 @@ void Cluster::StoreAgreedTime(Now now) {
 }
 
 void Cluster::Publish() {
-  if (layouts() != nullptr) {
-    missed_removals_.Follow(*layouts(), [this](NodeId member) {
-      const gossip::MemberState* const known = swim() == nullptr ? nullptr : swim()->Find(member);
-      return member == id() || (connected_.contains(member) && known != nullptr && known->IsHere());
-    });
-  }
   if (layouts_published_ != layout_changes() || views_ == 0) UpdateFormat();
   const std::string_view awaits = membership_.IsMember() ? "" : membership_.Awaits();
   // Only moves depend on these, so that other changes of the settings need no view.

@@ -25,7 +25,6 @@
 #include "node/cluster/messages.h"
 #include "node/cluster/options.h"
 #include "node/cluster/view.h"
-#include "ring/missed_removals.h"
 #include "storage/identity.h"
 #include "storage/verb.h"
 #include "wire/hello.h"
@@ -148,7 +147,6 @@ class Cluster {
   std::optional<Duration> GoneFor(MonotonicTime now, NodeId peer) const {
     return gossiper_.GoneFor(now, peer);
   }
-  const ring::MissedRemovals& missed_removals() const { return missed_removals_; }
   std::chrono::milliseconds ClockAhead(NodeId peer) const { return gossiper_.ClockAhead(peer); }
   // Receive, ReceivePacket, PeerUp, Tick and BeginStop take the time of this process's own clocks,
   // and compare it with the others'. All else in the process goes by this clock.
@@ -197,7 +195,6 @@ class Cluster {
   Report report_;
   bool has_asked_to_go_ = false;
   bool is_kept_ = false;  // as in View
-  ring::MissedRemovals missed_removals_;
 
   // Of the present view.
   uint64_t views_ = 0;

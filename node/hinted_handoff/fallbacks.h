@@ -1,6 +1,6 @@
 // The fallback nodes of one write (Dynamo, section 4.6). When a primary replica cannot be reached
 // or fails, the next reachable node on the ring stores the record, with a hint that names the
-// replica. Each fallback node is taken once, so no disk counts twice towards W. When none is left,
+// replica. Each fallback node holds one place, so no disk counts twice towards W. When none is left,
 // the coordinator keeps the hint, which counts for nothing. HintDelivery hands the hints over
 // later.
 //
@@ -53,6 +53,12 @@ class Fallbacks {
   PeerIndex NodeAt(size_t place) const { return nodes_[place]; }
   // Ends the wait at a place, and returns the node that was asked.
   PeerIndex Settle(size_t place, bool is_durable);
+
+  // The node at this acked place no longer counts there, so it may be awaited at another one.
+  PeerIndex Release(size_t place) {
+    acked_ &= ~PlaceBit(place);
+    return nodes_[place];
+  }
 
   // The places whose fallback node has not answered yet, and those where it has the record durably.
   PlaceMask asked() const { return asked_; }

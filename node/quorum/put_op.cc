@@ -1,6 +1,7 @@
 #include "node/quorum/put_op.h"
 
 #include <algorithm>
+#include <bit>
 
 #include <fmt/core.h>
 
@@ -149,11 +150,11 @@ PlaceMask PutOp::ReachableOwners(const OpContext& context) const {
 
 bool PutOp::CanSuffice(const OpContext& context) const {
   const PlaceMask owners = ReachableOwners(context);
-  PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
   const bool reaches_all = owners == PlaceBit(placement().replicas.size()) - 1;
-  if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
-  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, FallbacksLeft(context));
-  return Suffices(owners, stand_ins);
+  if (reaches_all || !coordination_.quorum.sloppy)
+    return Suffices(owners, own_stands_in_ ? PlaceBit(own_place_) : 0);
+  const size_t fallbacks = FallbacksLeft(context) + (own_stands_in_ ? 1 : 0);
+  return Suffices(owners, placement().PlacesOfStandIns(owners, fallbacks));
 }
 
 bool PutOp::LacksRoom(const OpContext& context, const storage::StoreVerb& verb) const {
@@ -168,14 +169,8 @@ bool PutOp::LacksRoom(const OpContext& context, const storage::StoreVerb& verb) 
   }
   const auto others = std::ranges::count_if(
       fallback_nodes(), [&](PeerIndex peer) { return peer != kSelf && has_room(peer); });
-  const PlaceMask own = own_stands_in_ ? PlaceBit(own_place_) : 0;
-  PlaceMask stand_ins = own;
-  // A fallback node may take a place that counts in several layouts, so each layout gets all of
-  // them. Only a write that must fail is refused.
-  for (const Placement::WriteSet& set : placement().write_sets) {
-    const auto taken = static_cast<PlaceMask>(owners | own | ~set.places);
-    stand_ins |= placement().PlacesOfStandIns(taken, static_cast<size_t>(others));
-  }
+  const PlaceMask stand_ins =
+      placement().PlacesOfStandIns(owners, static_cast<size_t>(others) + (own_stands_in_ ? 1 : 0));
   return !Suffices(owners, stand_ins) && (batch_ || storage::NeedsRoom(verb));
 }
 
@@ -376,7 +371,7 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
     if (context.peers.Reachable(owner)) {
       owners_.asked |= PlaceBit(place);
       reachable.push_back(owner);
-    } else if ((fallbacks_.asked() & PlaceBit(place)) == 0) {
+    } else {
       away |= PlaceBit(place);
     }
   }
@@ -416,14 +411,14 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
 
 void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
   const bool is_vote = coordination_.one_order;
+  const PeerIndex owner = placement().replicas[place];
+  // A place counts once, so a second fallback node there would be missing at another place.
+  if (owner == kSelf || ((fallbacks_.asked() | fallbacks_.acked()) & PlaceBit(place)) != 0) return;
   // No other node can vote for a replica, so the leader keeps that hint.
   const std::optional<PeerIndex> peer =
       fallbacks_.Choose(place, is_vote ? Fallbacks::Nodes() : fallback_nodes(), context.peers);
   if (!peer) return;
-  const PeerIndex owner = placement().replicas[place];
   if (*peer != kSelf) {
-    // A place counts once. A second fallback node would pass, with its zone, for the first one.
-    if ((fallbacks_.acked() & PlaceBit(place)) != 0) count = false;
     context.counters.Add(Count::kHintsSent);
     if (count) fallbacks_.Await(place, *peer);
     Ask(context, std::span(&*peer, 1), record_, count ? coordination_.op : 0,
@@ -441,6 +436,37 @@ void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
   if (!own_stands_in_) verb.hint_overflow = storage::HintOverflow::kNoteIfIncluded;
   context.HintHere(owner, &verb);
   Store(context, std::move(verb));
+}
+
+void PutOp::AskFallback(OpContext& context, PeerIndex node, size_t place) {
+  const PeerIndex owner = placement().replicas[place];
+  if (node != kSelf) {
+    context.counters.Add(Count::kHintsSent);
+    return Ask(context, std::span(&node, 1), record_, coordination_.op, context.peers.IdOf(owner));
+  }
+  storage::StoreVerb verb{.id = coordination_.op,
+                          .key = coordination_.key,
+                          .durability = coordination_.durability,
+                          .action = storage::JoinVerb{record_}};
+  context.HintHere(owner, &verb);
+  Store(context, std::move(verb));
+}
+
+PlaceMask PutOp::LackingPlaces() const {
+  const PlaceMask expected = fallbacks_.asked() | (patient_ ? owners_.asked : 0);
+  return (PlaceBit(placement().replicas.size()) - 1) & ~(Acked() | expected);
+}
+
+void PutOp::ReuseFallbacks(OpContext& context) {
+  while ((owners_.acked & fallbacks_.acked()) != 0 && LackingPlaces() != 0) {
+    const auto spare = static_cast<size_t>(std::countr_zero(owners_.acked & fallbacks_.acked()));
+    const auto place = static_cast<size_t>(std::countr_zero(LackingPlaces()));
+    const PeerIndex node = fallbacks_.Release(spare);
+    if (!context.peers.Reachable(node)) continue;
+    if (node == kSelf) own_place_ = place;
+    fallbacks_.Await(place, node);
+    AskFallback(context, node, place);
+  }
 }
 
 bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
@@ -499,7 +525,7 @@ bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
   if (acked) {
     owners_.acked |= PlaceBit(place);
     if (outcome_ == Outcome::kDone) NoteOwner(context.now.monotonic);
-  } else if (placement().replicas[place] != kSelf && (fallbacks_.asked() & PlaceBit(place)) == 0) {
+  } else {
     WriteHint(context, place, true);
   }
   return Progress(context);
@@ -521,11 +547,24 @@ void PutOp::AskBusyAgain(OpContext& context) {
   }
 }
 
-PlaceMask PutOp::CountedStandIns() const {
-  if (refused_ == 0 || !patient_) return fallbacks_.acked();
-  const PlaceMask others = (fallbacks_.acked() | fallbacks_.asked()) & ~refused_;
-  const bool can_wait = Suffices(owners_.acked | owners_.asked, others);
-  return can_wait ? fallbacks_.acked() & ~refused_ : fallbacks_.acked();
+bool PutOp::HasQuorum() const {
+  const PlaceMask held = fallbacks_.acked();
+  if (!Suffices(owners_.acked, held)) return false;
+  if (held == 0 || !patient_) return true;
+  const auto is_found_by_reads = [&](PlaceMask owners, PlaceMask stand_ins) {
+    stand_ins &= ~refused_;
+    return Suffices(owners, stand_ins) && placement().IsWriteQuorum(owners | stand_ins);
+  };
+  return is_found_by_reads(owners_.acked, held) ||
+         !is_found_by_reads(owners_.acked | owners_.asked, held | fallbacks_.asked());
+}
+
+bool PutOp::MayReachQuorum() const {
+  const PlaceMask owners = owners_.acked | owners_.asked;
+  if (owners == PlaceBit(placement().replicas.size()) - 1) return true;
+  const PlaceMask held = fallbacks_.acked() | fallbacks_.asked();
+  const auto reusable = static_cast<size_t>(CountPlaces(owners & held));
+  return Suffices(owners, held | placement().PlacesOfStandIns(owners | held, reusable));
 }
 
 bool PutOp::OnTick(OpContext& context) {
@@ -543,9 +582,7 @@ bool PutOp::OnTick(OpContext& context) {
     const PeerIndex owner = placement().replicas[place];
     if ((owners_.asked & PlaceBit(place)) == 0 || owner == kSelf) continue;
     context.peers.LeftUnanswered(owner);
-    if (asks && ((fallbacks_.asked() | fallbacks_.acked()) & PlaceBit(place)) == 0) {
-      WriteHint(context, place, !over);
-    }
+    if (asks) WriteHint(context, place, !over);
   }
   if (!over) return Progress(context);
   if (outcome_ == Outcome::kOpen) {
@@ -567,11 +604,8 @@ bool PutOp::OnTick(OpContext& context) {
 
 bool PutOp::Progress(OpContext& context) {
   if (rounds_.raises()) return false;
-  // Most calls come before any answer, or while no replica has failed.
-  const bool has_answers = (owners_.acked | fallbacks_.acked()) != 0;
-  const bool has_failures =
-      (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
-  if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
+  // Most calls come before any answer.
+  if (outcome_ == Outcome::kOpen && Acked() != 0 && HasQuorum()) {
     if (rounds_.has_reports()) {
       auto second = rounds_.Decide(FirstRound(), AwaitsOtherReplicas(context));
       if (second) return WriteAgain(context, *std::move(second));
@@ -585,15 +619,17 @@ bool PutOp::Progress(OpContext& context) {
       AnswerAll(context, std::nullopt);
       TellOfLarge(context);
     }
-  } else if (outcome_ == Outcome::kOpen && replicated_ && has_failures &&
-             !Suffices(owners_.acked | owners_.asked, fallbacks_.acked() | fallbacks_.asked())) {
-    outcome_ = Outcome::kUnknown;
-    AnswerAll(context,
-              Error{Code::kUnknownOutcome,
-                    fmt::format("{} of w = {} replicas are durable{}{} and no other can be "
-                                "reached; the write may be stored: {}",
-                                answered(), needed(), placement().MachinesNote(), own_failure_,
-                                kReadOrRetry)});
+  } else if (outcome_ == Outcome::kOpen && replicated_) {
+    ReuseFallbacks(context);
+    if (!MayReachQuorum()) {
+      outcome_ = Outcome::kUnknown;
+      AnswerAll(context,
+                Error{Code::kUnknownOutcome,
+                      fmt::format("{} of w = {} replicas are durable{}{} and no other can be "
+                                  "reached; the write may be stored: {}",
+                                  answered(), needed(), placement().MachinesNote(), own_failure_,
+                                  kReadOrRetry)});
+    }
   }
   if (outcome_ == Outcome::kOpen || (owners_.asked | fallbacks_.asked()) != 0) return false;
   TellStaleness(context);
@@ -605,17 +641,8 @@ bool PutOp::ReachSecondZone(OpContext& context) {
   const SecondZone::Decision decision =
       second_zone_.Decide(context, coordination_, {.asked = owners_.asked, .acked = owners_.acked},
                           fallback_nodes(), &fallbacks_);
-  if (decision.kind == Step::kAsk && decision.node == kSelf) {
-    storage::StoreVerb verb{.id = coordination_.op,
-                            .key = coordination_.key,
-                            .durability = coordination_.durability,
-                            .action = storage::JoinVerb{record_}};
-    context.HintHere(placement().replicas[decision.place], &verb);
-    Store(context, std::move(verb));
-  } else if (decision.kind == Step::kAsk) {
-    context.counters.Add(Count::kHintsSent);
-    Ask(context, std::span(&decision.node, 1), record_, coordination_.op,
-        context.peers.IdOf(placement().replicas[decision.place]));
+  if (decision.kind == Step::kAsk) {
+    AskFallback(context, decision.node, decision.place);
   } else if (decision.kind == Step::kFail) {
     outcome_ = Outcome::kUnknown;
     AnswerAll(context, Error{Code::kUnknownOutcome,
@@ -654,6 +681,7 @@ bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
   own_first_round_open_ =
       second_zone_.awaits_own_hint() ||
       ((own_stands_in_ ? fallbacks_.asked() : owners_.asked) & PlaceBit(own_place_)) != 0;
+  if (own_stands_in_) own_place_ = 0;
   owners_ = {};
   fallbacks_ = {};
   second_zone_ = {};

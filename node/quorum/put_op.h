@@ -14,6 +14,10 @@
 // coordinator keeps the hint: that brings the owner up to date later and counts for nothing now,
 // since it is the same disk again.
 //
+// A write that w nodes have stored is acknowledged, in whichever order they answer. So a fallback
+// node counts in every layout if nothing else makes the quorum. And if its replica stores the write
+// after all, it gets a hint for another replica, because the first hint's delivery adds no copy.
+//
 // In a cluster with zones, the quorum must span two of them if it can (node/quorum/second_zone.h).
 //
 // An overwrite that has missed something at a replica goes to all of them a second time before it
@@ -130,7 +134,9 @@ class PutOp {
   const std::string& key() const { return coordination_.key; }
   RequestId request() const { return coordination_.origin.request; }
   uint8_t needed() const { return coordination_.quorum.w; }
-  uint8_t answered() const { return coordination_.placement.Fewest(Acked()); }
+  uint8_t answered() const {
+    return placement().Fewest(owners_.acked, &Placement::WriteSet::w, fallbacks_.acked());
+  }
   uint8_t primaries() const { return coordination_.placement.Fewest(owners_.acked); }
   const std::string& shown_context() const { return shown_context_; }
   // It is a command, and that is what it answers.
@@ -176,6 +182,12 @@ class PutOp {
   // Has the record stored with a hint for the replica at this place. `count`: the answer is
   // awaited, to count towards w, and to ask the next node if this one has no room.
   void WriteHint(OpContext& context, size_t place, bool count);
+  // Likewise, at this fallback node, whose answer is always awaited.
+  void AskFallback(OpContext& context, PeerIndex node, size_t place);
+  // The places that have no copy, and from which none is expected.
+  PlaceMask LackingPlaces() const;
+  // Gives those places to the fallback nodes whose replicas have stored the write themselves.
+  void ReuseFallbacks(OpContext& context);
   Fallbacks::Nodes fallback_nodes() const {
     return coordination_.quorum.sloppy ? Fallbacks::Nodes(placement().stand_ins)
                                        : Fallbacks::Nodes();
@@ -188,8 +200,8 @@ class PutOp {
   bool OwnerSettled(OpContext& context, size_t place, bool acked);
   bool StandInSettled(OpContext& context, size_t place, bool acked);
   void AskBusyAgain(OpContext& context);
-  // The fallback nodes that count so far.
-  PlaceMask CountedStandIns() const;
+  bool HasQuorum() const;
+  bool MayReachQuorum() const;
   bool Progress(OpContext& context);
   // For a write that has its quorum. False: it waits for a second zone, or has failed without one.
   bool ReachSecondZone(OpContext& context);
@@ -218,6 +230,7 @@ class PutOp {
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,
   // whoever can be reached: all that a stand-in writes of a key under its own name must be in one
   // row, or a write to another row would claim to have seen it (model/record/record.h, History).
+  // Only ReuseFallbacks changes it, which copies the finished record.
   size_t own_place_;
   bool own_stands_in_;
 

@@ -129,9 +129,15 @@ struct Placement {
     const int needed = set.is_folded ? set.r : std::min<int>(set.r, CountPlaces(set.places));
     return CountPlaces(own) >= needed && MachinesOf(own) >= set.machines.r;
   }
-  // Whether a write succeeds with these primary replicas, and fallback nodes in these places.
+  // Whether a write succeeds with these primary replicas, and fallback nodes in these places. A
+  // fallback node counts in every layout, because its place only says where its hint goes.
   bool Suffices(PlaceMask owners, PlaceMask held, uint8_t pw) const {
-    return IsWriteQuorum(owners | held) &&
+    const auto enough = [&](const WriteSet& set) {
+      const PlaceMask places = (owners & set.places) | held;
+      return CountPlaces(places) >= set.w &&
+             (shared_machines.empty() || MachinesOf(places) >= set.machines.w);
+    };
+    return std::ranges::all_of(write_sets, enough) &&
            (pw == 0 || (Fewest(owners) >= pw && SpansMachines(owners, &MachineQuorum::pw)));
   }
   // The places that so many fallback nodes take, beside those that are taken already.
@@ -145,12 +151,13 @@ struct Placement {
     return places;
   }
   // How many there are where there are fewest, by what is needed there: what a client is told to
-  // compare with w, or r, which are those of the readers' list.
-  uint8_t Fewest(PlaceMask places, uint8_t WriteSet::* quorum = &WriteSet::w) const {
+  // compare with w, or r, which are those of the readers' list. `held` is as in Suffices.
+  uint8_t Fewest(PlaceMask places, uint8_t WriteSet::* quorum = &WriteSet::w,
+                 PlaceMask held = 0) const {
     int fewest = static_cast<int>(kPlacesMax);
     for (const WriteSet& set : write_sets) {
       const int more_needed = set.*quorum - write_sets[0].*quorum;
-      fewest = std::min(fewest, CountPlaces(places & set.places) - more_needed);
+      fewest = std::min(fewest, CountPlaces((places & set.places) | held) - more_needed);
     }
     return static_cast<uint8_t>(std::max(fewest, 0));
   }

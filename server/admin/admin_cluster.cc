@@ -11,6 +11,7 @@
 
 #include "node/cluster/log_entries.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/changes/loss_verifier.h"
 #include "server/insight/transfers.h"
 
 namespace eddy::server {
@@ -225,6 +226,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   answer["cancelled"] = IsNewestLayoutCancellation(cluster);
   answer["can_cancel"] = cluster.PlanCancel().has_value();
   answer["full"] = NamesOfFull(newest, node);
+  answer["verification"] = ShowVerification(cluster, node);
   ShowAcceptedOrders(cluster, &answer);
   for (const LayoutChange& change : cluster.StagedWith({})) {
     answer["staged"].push_back(Describe(newest, change));

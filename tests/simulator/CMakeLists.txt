@@ -23,7 +23,7 @@ eddy_library(eddy_sim
           scenario_runner/scenario_run.cc scenario_runner/scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc
           node/sim_node.cc node/sim_node_bugs.cc node/sim_node_disk.cc node/sim_node_store.cc trace.cc checkers/transaction_judge.cc
           checkers/pending_judge.cc
-          checkers/hint_checker.cc
+          checkers/hint_checker.cc checkers/refusal_checker.cc
           checkers/redis/batch_judge.cc checkers/redis/counter_judge.cc checkers/redis/feed_judge.cc checkers/redis/job_judge.cc
           checkers/redis/overwrite_judge.cc checkers/redis/pipeline_judge.cc
           checkers/redis/entry_judge.cc checkers/redis/row_checker.cc checkers/redis/sequence_history.cc checkers/redis/sequence_judge.cc
@@ -45,6 +45,7 @@ eddy_library(eddy_sim
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           rewind/ledger.cc rewind/page_bugs.cc rewind/rewind_judge.cc rewind/rewind_plan.cc rewind/row_history.cc rewind/sim_undo.cc
+          operator/careless_operator.cc operator/drawn_states.cc operator/thin_writes.cc
           operator/operated_cluster.cc operator/operator_checks.cc operator/operator_world.cc operator/sim_admin.cc
           workload.cc
   LINKS eddy_server eddy_admission eddy_backup_reader eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
@@ -52,7 +53,7 @@ add_dependencies(eddy_sim eddy_next_schema)
 
 find_package(CLI11 CONFIG REQUIRED)
 find_package(nlohmann_json REQUIRED)
-eddy_program(eddy-sim SOURCES eddy_sim.cc
+eddy_program(eddy-sim SOURCES eddy_sim.cc hunt.cc
   LINKS eddy_sim CLI11::CLI11 nlohmann_json::nlohmann_json)
 eddy_allocator(eddy-sim)
 eddy_link_optimised_first(eddy-sim eddy_node eddy_storage eddy_types eddy_resp eddy_wire eddy_sim)

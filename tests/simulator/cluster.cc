@@ -66,6 +66,7 @@ Cluster::Cluster(const RunOptions& options)
       length_(options.length),
       keys_(MakeKeys(plan_, layout_)),
       checker_(&world_, plan_, keys_),
+      refusals_(&world_, &plan_, std::bind_front(&Checker::Fail, &checker_)),
       edits_(plan_),
       registers_(plan_),
       claims_(plan_),
@@ -85,7 +86,7 @@ Cluster::Cluster(const RunOptions& options)
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
   const auto fail = [this](std::string what) {
     // A plan with tables loses no more disks than they must survive.
-    if (plan_.tables || KeptAllDisks()) checker_.Fail(std::move(what));
+    if (plan_.tables || KeptAllWrites()) checker_.Fail(std::move(what));
   };
   if (plan_.tables) {
     tables_ =
@@ -164,6 +165,8 @@ Report Cluster::Run() {
   if (redis_) report.counters = redis_->Counters();
   if (tables_) report.counters = tables_->Counters();
   if (rewinds_) report.counters.merge(rewinds_->Counters());
+  report.counters["refusals_checked"] = refusals_.refusals_checked();
+  CountCheckedRules(&report.counters);
   if (availability_) report.counters.merge(availability_->Counters());
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {
@@ -206,7 +209,13 @@ void Cluster::Dispatch(const Event& event) {
 
 // --- Between the parts
 
+void Cluster::Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) {
+  refusals_.Delivered(to, from, message);
+  Machines::Deliver(to, from, std::move(message));
+}
+
 void Cluster::PeerDown(NodeIndex at, NodeIndex peer, bool closed) {
+  refusals_.PeerDown(at, peer);
   if (availability_ && closed) availability_->NoteClosed(at, peer);
   Machines::PeerDown(at, peer, closed);
 }
@@ -243,6 +252,7 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     return world_.Schedule(
         {}, Event{.kind = Event::Kind::kLockWritten, .node = {}, .peer = {}, .argument = ticket});
   }
+  refusals_.Answered(at, reply);
   workload_->Answered(at, ticket, std::move(reply));
 }
 
@@ -256,6 +266,7 @@ void Cluster::Applied(NodeIndex at, const AppliedWrite& write) {
   if (edits_.Names(storage::KeyWithoutChunk(write.key))) return;
   if (locks_.Names(write.key) || IsOfAnotherBucket(write.key)) return;
   if (rewinds_) rewinds_->Applied(at, write);
+  if (At(at).Settled()) refusals_.Applied(at, write);
   checker_.Applied(at, nodes_[at.value]->life(), write);
 }
 
@@ -274,6 +285,7 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
 }
 
 void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
+  refusals_.LayoutsChanged(at);
   uint64_t& newest_before = newest_known_[at.value];
   if (newest_before < layouts.newest().version()) checker_.HistoryMayBegin();
   newest_before = layouts.newest().version();
@@ -418,6 +430,7 @@ void Cluster::CheckSuccession(const ring::Layout& before, const ring::Layout& af
 bool Cluster::Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest request) {
   SimNode& target = *nodes_[node.value];
   if (!target.running() || target.stopping()) return false;
+  refusals_.Submitted(request);
   target.Submit(ticket, std::move(request));
   return true;
 }
@@ -489,6 +502,7 @@ void Cluster::Stopped(NodeIndex at, bool clean) {
 }
 
 void Cluster::ProcessGone(NodeIndex node, bool abrupt) {
+  refusals_.ProcessGone(node);
   network_->ProcessDown(node, abrupt);
   workload_->ProcessGone(node, nodes_[node.value]->life());
 }

@@ -125,18 +125,44 @@ bool Cluster::BringLateChunk() {
 
 void Cluster::CheckEdits() {
   if (!plan_.edits || !edits_.watches()) return;
-  if (KeptAllDisks() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
+  if (KeptAllWrites() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
   std::array<std::string, EditJudge::kKeys> records;
   std::ranges::transform(edits_.keys(), records.begin(),
                          [&](const std::string& key) { return Joined(key); });
-  const std::string wrong = edits_.Check(records, KeptAllDisks());
+  const std::string wrong = edits_.Check(records, KeptAllWrites());
   if (!wrong.empty()) checker_.Fail(wrong);
 }
 
 bool Cluster::KeptAllDisks() const {
+  return KeptAllWrites() && faults_->counts()[static_cast<size_t>(Fault::kWipe)] == 0;
+}
+
+bool Cluster::KeptAllWrites() const {
   const auto& faults = faults_->counts();
-  return std::ranges::none_of(std::to_array({Fault::kWipe, Fault::kRot, Fault::kRollback}),
-                              [&](Fault fault) { return faults[static_cast<size_t>(fault)] > 0; });
+  return faults[static_cast<size_t>(Fault::kWipe)] <= 1 &&
+         faults[static_cast<size_t>(Fault::kRollback)] == 0;
+}
+
+void Cluster::CountCheckedRules(std::map<std::string, uint64_t>* counters) const {
+  const auto count = [&](std::string_view rule, bool applies, bool is_checked) {
+    if (!applies) return;
+    (*counters)[fmt::format("{}{}", kRuleApplies, rule)] = 1;
+    (*counters)[fmt::format("{}{}", kRuleChecked, rule)] = is_checked ? 1 : 0;
+  };
+  const bool keeps_writes = KeptAllWrites();
+  count("Redis elements are kept", plan_.redis.has_value(), keeps_writes);
+  count("linearizable Redis commands are in order", plan_.redis && plan_.redis->linearizable(),
+        keeps_writes);
+  count("counters and sets are kept", plan_.edits && edits_.watches(), keeps_writes);
+  count("counters and sets have one order", plan_.edits && edits_.watches(),
+        keeps_writes && edits_.strict());
+  count("registers are kept", plan_.registers, keeps_writes);
+  count("transactions are kept", plan_.transactions, keeps_writes);
+  count("sessions do not go back", plan_.focus.empty(), SessionJudge::MayWatch(plan_));
+  count("absence needs a primary replica", true, !plan_.MembersChange());
+  count("refused writes are not applied", true, plan_.network.ordered);
+  count("writes on W nodes are acknowledged", true,
+        plan_.network.ordered && plan_.machine_of.empty());
 }
 
 void Cluster::AskRegisters() {
@@ -183,7 +209,7 @@ void Cluster::ReadAfterTransactions() {
 
 void Cluster::CheckTransactions() {
   if (!plan_.transactions) return;
-  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), KeptAllDisks());
+  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), KeptAllWrites());
   if (!wrong.empty()) checker_.Fail(wrong);
 }
 
@@ -191,7 +217,7 @@ void Cluster::CheckRegisters() {
   if (!plan_.registers) return;
   const std::vector<std::string> last = LastVotes(registers_.keys());
   for (size_t key = 0; key < last.size(); ++key) {
-    const std::string wrong = registers_.CheckFinal(key, last[key], KeptAllDisks());
+    const std::string wrong = registers_.CheckFinal(key, last[key], KeptAllWrites());
     if (!wrong.empty()) return checker_.Fail(wrong);
   }
 }

@@ -61,6 +61,7 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
   }
   if (availability_) availability_->NoteSent(from, message);
   if (const auto* reply = std::get_if<wire::ForwardReply>(&message)) edits_.NoteSent(from, *reply);
+  refusals_.Sent(from, IndexOf(to), message);
   Machines::Sent(from, to, std::move(message));
 }
 

@@ -19,6 +19,7 @@
 #include "tests/simulator/checkers/claim_judge.h"
 #include "tests/simulator/checkers/edit_judge.h"
 #include "tests/simulator/checkers/lock_judge.h"
+#include "tests/simulator/checkers/refusal_checker.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/checkers/session_judge.h"
 #include "tests/simulator/checkers/settings_judge.h"
@@ -44,6 +45,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   // Machines.
   void Wrong(std::string what) override { checker_.Fail(std::move(what)); }
+  void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) override;
   void PeerDown(NodeIndex at, NodeIndex peer, bool closed) override;
 
   // SimNodeListener, the rest.
@@ -141,8 +143,11 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskTransaction(TransactionJudge::Ask&& ask);
   void ReadAfterTransactions();
   void CheckTransactions();
-  // No disk was lost, nor anything on one.
+  // No disk was lost or put back. Corruption strikes only the keys of `checker_`.
   bool KeptAllDisks() const;
+  // At most one disk was lost, so every write with two copies has kept one.
+  bool KeptAllWrites() const;
+  void CountCheckedRules(std::map<std::string, uint64_t>* counters) const;
   // An addition to the set lies on two disks when it is acknowledged.
   void EditAnswered(uint64_t ticket, const wire::ClientReply& reply);
   // What all replicas hold together.
@@ -183,6 +188,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   const Duration length_;
   std::vector<SimKey> keys_;
   Checker checker_;
+  RefusalChecker refusals_;
   std::array<uint64_t, kNodesMax> newest_known_{};
   std::optional<Digest> origin_;              // of the one cluster that there may be
   std::map<uint64_t, ring::Layout> layouts_;  // every version that any node has known

@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -22,9 +24,11 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text/text.h"
 #include "tests/simulator/availability/availability_plan.h"
 #include "tests/simulator/bugs/mutants.h"
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/hunt.h"
 #include "tests/simulator/minimize.h"
 #include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/regions/region_schedules.h"
@@ -62,10 +66,13 @@ struct Options {
   bool regions = false;
   bool rewind = false;
   bool has_operator = false;
+  bool thin_writes = false;
+  bool drawn_states = false;
   bool tables = false;
   bool streams = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
+  std::string hunt;
   unsigned jobs = 0;  // 0: one a core
   bool mutants = false;
   uint64_t seeds_max = 5'000;
@@ -117,7 +124,10 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
   run.plan.sickness = options.sickness;
   run.plan.carts = options.carts || IsOfCarts(run.bug);
-  run.plan.has_operator = options.has_operator || IsOfOperators(run.bug);
+  if (options.thin_writes) run.plan.aim = Aim::kThinWrites;
+  if (options.drawn_states) run.plan.aim = Aim::kDrawnStates;
+  run.plan.has_operator =
+      options.has_operator || run.plan.aim != Aim::kNone || IsOfOperators(run.bug);
   run.plan.rewind = options.rewind;
   run.listener = ListenerOf(options);
   return run;
@@ -180,6 +190,15 @@ void PrintSummary(const Report& report) {
   fmt::print("{}\n", faults == 0 ? " none" : "");
 }
 
+void PrintCheckedRules(const std::map<std::string, uint64_t>& counters) {
+  for (const auto& [name, runs] : counters) {
+    if (!name.starts_with(kRuleApplies)) continue;
+    const std::string rule = name.substr(kRuleApplies.size());
+    fmt::print("checked in {:>3} % of {:>5} runs: {}\n",
+               100 * counters.at(std::string(kRuleChecked) + rule) / runs, runs, rule);
+  }
+}
+
 std::string Reproduction(const RunOptions& run) {
   std::string command =
       fmt::format("eddy-sim --seed {} --seconds {}", run.plan.seed,
@@ -202,7 +221,9 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.availability) command += " --availability";
   if (run.plan.sickness) command += " --sickness";
   if (run.plan.carts) command += " --carts";
-  if (run.plan.has_operator) command += " --operator";
+  if (run.plan.has_operator && run.plan.aim == Aim::kNone) command += " --operator";
+  if (run.plan.aim == Aim::kThinWrites) command += " --thin-writes";
+  if (run.plan.aim == Aim::kDrawnStates) command += " --drawn-states";
   if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
   if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
@@ -302,6 +323,7 @@ int RunMany(const Options& options) {
     fmt::print("{}\n", json.dump());
   } else {
     PrintSummary(totals.sum);
+    PrintCheckedRules(totals.sum.counters);
     if (broken) {
       PrintBroken(options, RunOptionsOf(options, broken->seed), *broken);
     } else {
@@ -457,11 +479,19 @@ void AddFaultOptions(CLI::App* app, Options* options) {
                 "Give careless admin commands during faults, and follow doctor's advice")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus", "--rewind", "--only", "--without");
+  app->add_flag("--thin-writes", options->thin_writes,
+                "Like --operator, with writes on only two nodes, whose loss must be marked");
+  app->add_flag("--drawn-states", options->drawn_states,
+                "Like --operator, with several members down, lost or full after a few orders")
+      ->excludes("--thin-writes");
+  for (CLI::Option* const other : app->get_option("--operator")->get_excludes()) {
+    other->excludes("--thin-writes", "--drawn-states");
+  }
   app->add_flag("--carts", options->carts,
                 "Check that every side of a partition takes additions, and that they are kept")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus", "--rewind", "--only", "--without", "--operator",
-                 "--sickness", "--connections");
+                 "--sickness", "--connections", "--thin-writes", "--drawn-states");
   app->add_flag("--restarts-behind-cut", options->restarts_behind_cut,
                 "Restart the node that a split leaves with one neighbour")
       ->needs("--regions");
@@ -472,10 +502,7 @@ void AddFaultOptions(CLI::App* app, Options* options) {
           std::vector<std::string>(kRegionSchedules.begin(), kRegionSchedules.end())));
 }
 
-int Main(int argc, char** argv) {
-  Options options;
-  CLI::App app(
-      "Simulates whole Eddy clusters with faults, one for each seed, and checks their invariants.");
+void AddOptions(CLI::App& app, Options& options) {
   app.footer(
       "Without --seed it runs many seeds and stops at the first violation.\nExit codes: 0 all "
       "invariants hold, 1 one is violated, 2 the command line is wrong.");
@@ -528,18 +555,17 @@ int Main(int argc, char** argv) {
   app.add_option("--record", options.record,
                  "With --mutants: try this file's seeds first, and write the catching ones to it")
       ->needs("--mutants");
+  app.add_option("--hunt", options.hunt,
+                 "Run fresh seeds of all modes, or of the given one, for this much CPU time, such "
+                 "as 10m, and list every failure")
+      ->excludes("--seed", "--scenario", "--minutes", "--mutants", "--json", "--trace");
   app.add_option("--plant", options.plant, "Inject a bug, to test that a checker detects it")
       ->check(CLI::IsMember(
           std::vector<std::string>(kPlantedBugNames.begin(), kPlantedBugNames.end())));
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kKept : kUsage;
-  }
-  if (!options.seeds.empty() && !ParseSeeds(options.seeds, &options)) {
-    fmt::print(stderr, "--seeds takes a range such as 1..1000, not '{}'\n", options.seeds);
-    return kUsage;
-  }
+}
+
+// A bug implies its mode, and a mode the length of its runs.
+void ImplyOptions(const CLI::App& app, Options& options) {
   options.rewind |= IsOfRewinds(PlantedOf(options));
   if (options.rewind && app.count("--seconds") == 0) {
     options.seconds = static_cast<uint64_t>(kRewindLength.count());
@@ -556,6 +582,105 @@ int Main(int argc, char** argv) {
   if (options.streams && app.count("--seconds") == 0) {
     options.seconds = static_cast<uint64_t>(kStreamsLength.count());
   }
+}
+
+struct WeightedFlags {
+  const char* flags;
+  uint32_t weight;
+};
+
+// Most faults were found in changes of members, so the operator's modes get three quarters.
+constexpr auto kHuntedModes = std::to_array<WeightedFlags>({
+    {"--thin-writes", 25},
+    {"--drawn-states", 25},
+    {"--operator", 25},
+    {"", 7},
+    {"--log", 3},
+    {"--linearizable", 2},
+    {"--regions", 3},
+    {"--tables", 2},
+    {"--streams", 2},
+    {"--admission", 1},
+    {"--connections", 1},
+    {"--availability", 1},
+    {"--sickness", 1},
+    {"--carts", 1},
+    {"--rewind", 1},
+});
+
+std::vector<HuntedMode> HuntedModesOf(const Options& options) {
+  const RunOptions given = RunOptionsOf(options, 1);
+  if (Reproduction(given) != Reproduction({})) return {{.name = "as given", .run = given}};
+  std::vector<HuntedMode> modes;
+  for (const auto& [flags, weight] : kHuntedModes) {
+    Options parsed;
+    CLI::App app;
+    AddOptions(app, parsed);
+    app.parse(std::string(flags));
+    ImplyOptions(app, parsed);
+    modes.push_back({.name = *flags == 0 ? "default" : flags,
+                     .weight = weight,
+                     .run = RunOptionsOf(parsed, 1)});
+  }
+  return modes;
+}
+
+int RunHunt(const Options& options) {
+  const auto budget = ParseDuration(options.hunt);
+  if (!budget || *budget <= Duration{}) {
+    fmt::print(stderr, "--hunt takes a CPU time such as 30s or 10m, not '{}'\n", options.hunt);
+    return kUsage;
+  }
+  // No mode runs a thousand seeds a second, so a later hunt repeats none.
+  const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  const uint64_t first = options.seeds.empty() ? static_cast<uint64_t>(now.count()) : options.first;
+  fmt::print("seeds from {}\n", first);
+  std::fflush(stdout);
+  const auto print_failure = [&](const RunOptions& run, const std::string& violation) {
+    fmt::print("BROKEN in seed {}: {}\nsee it again: {}\n", run.plan.seed, violation,
+               Reproduction(run));
+    std::fflush(stdout);
+  };
+  const std::vector<HuntedMode> modes = HuntedModesOf(options);
+  const std::vector<HuntResult> results = Hunt(modes, {.budget = *budget,
+                                                       .first_seed = first,
+                                                       .jobs = JobsOf(options),
+                                                       .on_failure = print_failure});
+  HuntResult total;
+  const auto print_row = [](std::string_view name, const HuntResult& result) {
+    fmt::print("{:<40} {:>8} {:>12.1f} {:>9}\n", name, result.runs,
+               std::chrono::duration<double>(result.cpu_time).count(), result.failures);
+  };
+  fmt::print("{:<40} {:>8} {:>12} {:>9}\n", "mode", "seeds", "CPU seconds", "failures");
+  for (size_t i = 0; i < modes.size(); ++i) {
+    print_row(modes[i].name, results[i]);
+    total.runs += results[i].runs;
+    total.failures += results[i].failures;
+    total.cpu_time += results[i].cpu_time;
+    for (const auto& [name, value] : results[i].counters) total.counters[name] += value;
+  }
+  print_row("total", total);
+  PrintCheckedRules(total.counters);
+  return total.failures == 0 ? kKept : kBroken;
+}
+
+int Main(int argc, char** argv) {
+  Options options;
+  CLI::App app(
+      "Simulates whole Eddy clusters with faults, one for each seed, and checks their invariants.");
+  AddOptions(app, options);
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? kKept : kUsage;
+  }
+  if (!options.seeds.empty() && !ParseSeeds(options.seeds, &options)) {
+    fmt::print(stderr, "--seeds takes a range such as 1..1000, not '{}'\n", options.seeds);
+    return kUsage;
+  }
+  ImplyOptions(app, options);
+  if (!options.hunt.empty()) return RunHunt(options);
   if (options.mutants) return RunMutants(options);
   if (!options.scenarios.empty()) return RunScenarios(options);
   if (options.minutes > 0 && options.seeds.empty()) options.last = UINT64_MAX;

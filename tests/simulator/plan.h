@@ -348,6 +348,9 @@ struct Plan {
       false;  // processes are of this version, or of the next (tests/simulator/next_version.h)
 };
 
+// What a run with an operator concentrates on (tests/simulator/operator/operator_world.h).
+enum class Aim : uint8_t { kNone, kThinWrites, kDrawnStates };
+
 struct PlanOptions {
   uint64_t seed = 1;
   std::optional<uint32_t> nodes;
@@ -366,6 +369,7 @@ struct PlanOptions {
   std::string schedule = {};         // with `regions`: tests/simulator/regions/region_schedules.h
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
   bool has_operator = false;         // tests/simulator/operator/operator_world.h
+  Aim aim = Aim::kNone;              // requires `has_operator`
   bool sickness = false;             // tests/simulator/availability/sickness.h
   bool carts = false;                // tests/simulator/availability/cart_world.h
 };

@@ -20,6 +20,7 @@
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/changes/change_judge.h"
+#include "server/admin/changes/loss_list.h"
 #include "server/admin/changes/region_checks.h"
 #include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
@@ -318,6 +319,14 @@ void AddJudgement(const AdminSubject& subject, const std::vector<LayoutChange>& 
   if (!judge.HasMajority()) (*plan)["lacks_majority"] = true;
   AddVerdict(judge.VerdictOf(all), plan);
   (*plan)["waiting"] = judge.Judge(all).waiting;
+  const LossList list = LossList::Of(subject.cluster.settings());
+  if (!list.removed.empty() && std::ranges::any_of(all, &LayoutChange::is_forced)) {
+    (*plan)["warnings"].push_back(fmt::format(
+        "The replicas have not been verified since {} was removed, so the two removals count "
+        "together for a loss. If the node can return, start it and run 'eddyctl cluster wait' "
+        "first.",
+        list.removed.begin()->first.name));
+  }
   for (const std::string& earlier : subject.cluster.waiting().Describe(newest)) {
     (*plan)["warnings"].push_back(
         fmt::format("An earlier change will be made too, unless you cancel it ({}).", earlier));

@@ -168,7 +168,7 @@ std::optional<ring::BucketLosses> ChangeJudge::LossesWith(const ring::Layout& ne
   ring::LayoutHistory layouts = layouts_;
   if (!layouts.Add(next)) return std::nullopt;
   const auto lost = WithNewLosses(layouts, buckets_, LostBucketsOf(cluster_.settings()),
-                                  cluster_.missed_removals());
+                                  LossList::Of(cluster_.settings()));
   return lost ? std::optional(lost->losses) : std::nullopt;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -18,6 +19,12 @@ namespace eddy::server {
 namespace {
 
 constexpr Duration kLossOrderPause = std::chrono::seconds(1);
+
+const char* SayOccasion(const cluster::SettingsChange& change) {
+  if (change.name == insight::kLostZonesSetting) return "after nodes of one zone were given up";
+  if (change.name != LossList::kSetting) return "after data was lost with its replicas";
+  return change.value ? "while replicas await verification" : "after replicas were verified";
+}
 
 }  // namespace
 
@@ -39,6 +46,10 @@ std::optional<WallTime> LossMarker::LastContactWith(std::string_view zone,
                                                     const ring::LayoutHistory& layouts) const {
   // Gossip takes some time to declare a member dead.
   constexpr std::chrono::minutes kDetectionMax{1};
+  const auto is_forgotten = [&](const auto& each) {
+    return each.first.zone == zone && each.second <= layouts.oldest().version();
+  };
+  if (std::ranges::any_of(list_.removed, is_forgotten)) return std::nullopt;
   std::optional<WallTime> first;
   for (const ring::Member& member : layouts.oldest().members()) {
     if (member.zone != zone || layouts.newest().Find(member.id) != nullptr ||
@@ -56,8 +67,7 @@ std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
   const ring::LayoutHistory& layouts = *cluster.layouts();
   std::vector<insight::LostZone> notes = LostZonesOf(cluster.settings());
   bool has_news = false;
-  for (const auto& [name, version] :
-       ZonesWithLostQuorum(layouts, table, cluster.missed_removals())) {
+  for (const auto& [name, version] : ZonesWithLostQuorum(layouts, table, list_)) {
     // Members that are given up one after the other share a note.
     const auto noted = std::ranges::find_if(notes, [&](const insight::LostZone& note) {
       return note.zone == name && note.layout > layouts.oldest().version();
@@ -79,49 +89,75 @@ std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
       .seen = value == nullptr ? 0 : value->version};
 }
 
-bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& table,
-                        LostRecords* records, cluster::Cluster* cluster, Random* random) {
+void LossMarker::FindMissing(WallTime now, const node::BucketTable& table,
+                             const cluster::Cluster& cluster) {
+  const ring::LayoutHistory& layouts = *cluster.layouts();
+  const cluster::Settings& settings = cluster.settings();
+  list_ = LossList::Of(settings);
+  LossList wanted = list_;
+  wanted.former_quorums.merge(raised_quorums_);
+  if (checked_buckets_) wanted.AddBucketChange(layouts.newest(), *checked_buckets_, table);
+  checked_buckets_ = table;
+  raised_quorums_.clear();
+  std::ranges::set_difference(wanted.former_quorums, list_.former_quorums,
+                              std::inserter(raised_quorums_, raised_quorums_.end()));
+  wanted.AddLayouts(layouts, table);
+  wanted.KeepRegionsOf(layouts.newest());
+
+  missing_.clear();
+  if (const auto lost = WithNewLosses(layouts, table, LostBucketsOf(settings), list_)) {
+    missing_.push_back(ChangeOfLostBuckets(settings, *lost));
+  } else if (auto note = NoteOfZones(now, table, cluster)) {
+    missing_.push_back(*std::move(note));
+  }
+  if (wanted == list_) return;
+  wanted.verification = {};
+  missing_.push_back(wanted.ChangeOf(settings));
+}
+
+bool LossMarker::Record(Now now, const Config& config, node::Node* node, LostRecords* records,
+                        cluster::Cluster* cluster, Random* random) {
   const ring::LayoutHistory* const layouts = cluster->layouts();
   if (layouts == nullptr) return true;
   WatchMembers(now, *cluster);
   const cluster::Settings& settings = cluster->settings();
+  const node::BucketTable& table = node->buckets();
   const bool has_new_settings = checked_settings_ != settings.version();
+  if (has_new_settings) order_at_ = {};
   if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
-    const auto lost =
-        WithNewLosses(*layouts, table, LostBucketsOf(settings), cluster->missed_removals());
-    missing_ = lost ? ChangeOfLostBuckets(settings, *lost) : NoteOfZones(now.wall, table, *cluster);
+    FindMissing(now.wall, table, *cluster);
   }
-  if (missing_) {
-    Propose(now, config, *missing_, cluster, random);
+  if (!missing_.empty()) {
+    if (now.monotonic >= order_at_) Propose(now, config, missing_, cluster, random);
     return false;
   }
-  if (records == nullptr || records->buckets().empty() ||
-      (!has_new_settings && now.monotonic < order_at_))
-    return true;
+  if (const auto reported = verifier_.Report(now, list_, *layouts, node)) {
+    Propose(now, config, {reported->ChangeOf(settings)}, cluster, random);
+  }
+  if (records == nullptr || records->buckets().empty() || now.monotonic < order_at_) return true;
   if (const auto lost = WithCorruption(records->buckets(), table, LostBucketsOf(settings))) {
-    Propose(now, config, ChangeOfLostBuckets(settings, *lost), cluster, random);
+    Propose(now, config, {ChangeOfLostBuckets(settings, *lost)}, cluster, random);
   } else {
     records->Clear();
   }
   return true;
 }
 
-void LossMarker::Propose(Now now, const Config& config, const cluster::SettingsChange& change,
-                         cluster::Cluster* cluster, Random* random) {
+void LossMarker::Propose(Now now, const Config& config,
+                         std::vector<cluster::SettingsChange> changes, cluster::Cluster* cluster,
+                         Random* random) {
   if (now.monotonic < order_at_) return;
   order_at_ = now.monotonic + kLossOrderPause;
   if (cluster->Waits(order_)) return;
   const cluster::Settings& settings = cluster->settings();
   order_ = fmt::format("{:016x}{:016x}", random->Next(), random->Next());
-  cluster::SettingsOrder order{.id = order_,
-                               .by = fmt::format("{}, after {}", config.name,
-                                                 change.name == insight::kLostZonesSetting
-                                                     ? "nodes of one zone were given up"
-                                                     : "data was lost with its replicas"),
-                               .at = now.wall,
-                               .changes = {change}};
+  cluster::SettingsOrder order{
+      .id = order_,
+      .by = fmt::format("{}, {}", config.name, SayOccasion(changes.front())),
+      .at = now.wall,
+      .changes = std::move(changes)};
   if (settings.version() == 0) {
     for (auto& [name, text] : BucketSettingsOf(config)) {
       // Nobody could be told of a refusal. The doctor names what the file says in vain.

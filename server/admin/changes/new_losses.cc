@@ -80,106 +80,91 @@ struct LostQuorum {
   std::optional<std::string_view> zone = {};
 };
 
-struct RemovedReplica {
-  std::string_view zone;
-  uint64_t version = 0;  // that has removed it
-};
-
-// The removed members among the first `n` replicas of the partition in the layouts after `layout`.
-std::vector<RemovedReplica> RemovedPendingReplicas(const ring::LayoutHistory& layouts,
-                                                   const ring::Layout& layout,
-                                                   ring::RegionId region,
-                                                   ring::PartitionId partition, size_t n) {
-  std::vector<RemovedReplica> removed;
-  for (const ring::Layout& later : layouts.live()) {
-    if (later.version() <= layout.version() || later.FindRegion(region) == nullptr) continue;
-    for (const ring::MemberIndex index : later.FindRegion(region)->PreferenceList(partition, n)) {
-      const ring::Member& member = later.member(index);
-      const uint64_t version = RemovedIn(layouts, member.id, later.version());
-      if (version != 0) removed.push_back({.zone = member.zone, .version = version});
+// The machines and zones of one region that are on the list.
+struct ListedInRegion {
+  ListedInRegion(const LossList& list, ring::RegionId region) {
+    for (const auto& [machine, layout] : list.removed) {
+      if (machine.region != region) continue;
+      machines.insert(machine.name);
+      uint64_t& first = zones.try_emplace(machine.zone, layout).first->second;
+      first = std::min(first, layout);
+      version = std::max(version, layout);
     }
   }
-  return removed;
-}
 
-// The replicas, and then all that may hold a hint for them.
-std::vector<ring::MemberIndex> SloppyWritersOf(const ring::LayoutHistory& layouts,
-                                               const ring::Layout& layout,
-                                               const std::string& region_name,
-                                               ring::PartitionId partition) {
-  const ring::Layout::Region* const region = layout.FindRegion(region_name);
-  const auto walk = region->Walk(partition);
-  std::vector<ring::MemberIndex> writers(walk.begin(), walk.end());
-  if (layouts.table() == nullptr) return writers;
-  // The layout in which a leaving member was a fallback node ends without waiting for its hints.
-  for (const ring::Member& member : layout.members()) {
-    if (member.leaving && &layout.RegionOf(member) == region)
-      writers.push_back(*layout.IndexOf(member.id));
+  std::set<std::string_view> machines;
+  std::map<std::string_view, uint64_t> zones;  // with the version of the first removal in each
+  uint64_t version = 0;                        // of the last removal
+};
+
+// Any machine of the region may have been a fallback node.
+LostQuorum SloppyQuorumLost(const ring::LayoutHistory& layouts, const LossList& list,
+                            const SloppyQuorum& quorum, size_t w_zones) {
+  const ListedInRegion listed(list, quorum.region);
+  // Earlier removals were judged in their time, by the buckets that there were.
+  if (listed.version <= layouts.oldest().version() || listed.machines.size() < quorum.machines ||
+      listed.zones.size() < w_zones) {
+    return {};
   }
-  return writers;
+  const bool needs_cut = quorum.machines > 1 && !quorum.is_one_zone && listed.zones.size() == 1;
+  return {.version = listed.version,
+          .zone = needs_cut ? std::optional(listed.zones.begin()->first) : std::nullopt};
 }
 
 // Every acknowledged write has a quorum in `layout`.
-LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::MissedRemovals& missed,
+LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const LossList& list,
                         const ring::Layout& layout, const insight::BucketClass& buckets,
                         const insight::ReplicaGroup& group, ring::PartitionId partition) {
-  std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
-  const size_t primaries = writers.size();
-  if (buckets.sloppy)
-    writers = SloppyWritersOf(layouts, layout, group.shares.front().region, partition);
-  std::set<std::string_view> machines;  // of the primary replicas
+  if (buckets.sloppy) {
+    return SloppyQuorumLost(layouts, list, SloppyQuorum::Of(layout, group, partition),
+                            buckets.w_zones);
+  }
+  std::set<std::string_view> machines;
   std::set<std::string_view> removed_machines;
   std::set<std::string_view> zones;
   std::set<std::string_view> removed_zones;
   size_t removed = 0;
-  size_t removed_primaries = 0;
   uint64_t lost_in = 0;
-  std::set<NodeId> earlier;
-  for (size_t i = 0; i < writers.size(); ++i) {
-    const ring::Member& member = layout.member(writers[i]);
-    if (i < primaries) machines.insert(ring::MachineOf(member.name));
+  for (const ring::MemberIndex index : group.ReplicasOf(layout, partition)) {
+    const ring::Member& member = layout.member(index);
+    machines.insert(ring::MachineOf(member.name));
     zones.insert(member.zone);
     const uint64_t removed_in = RemovedIn(layouts, member.id, layout.version());
     if (removed_in == 0) continue;
     ++removed;
     removed_zones.insert(member.zone);
-    if (i < primaries) ++removed_primaries;
     removed_machines.insert(ring::MachineOf(member.name));
     lost_in = std::max(lost_in, removed_in);
-    if (!buckets.sloppy) continue;
-    for (const ring::Member& other : missed.Of(member.id)) {
-      if (layout.Find(other.id) != nullptr || !earlier.insert(other.id).second) continue;
-      ++removed;
-      zones.insert(other.zone);
-      removed_zones.insert(other.zone);
-      removed_machines.insert(ring::MachineOf(other.name));
-    }
   }
   const insight::QuorumRule& quorum = group.quorums.back();
   const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
-  const bool is_quorum = removed >= quorum.w && removed_primaries >= quorum.pw &&
-                         removed_machines.size() >= machines_needed;
-  if (!is_quorum) return {};
+  if (removed < std::max(quorum.w, quorum.pw) || removed_machines.size() < machines_needed)
+    return {};
   const bool waits_for_zone = !buckets.linearizable && quorum.w > 1 && zones.size() > 1;
   if (removed_zones.size() == 1 && (waits_for_zone || buckets.w_zones > 1)) {
-    // A pending replica may have been the second zone of a write.
-    const ring::RegionId region = layout.FindRegion(group.shares.front().region)->id();
-    for (const auto& each : RemovedPendingReplicas(layouts, layout, region, partition, primaries)) {
-      if (removed_zones.insert(each.zone).second) lost_in = std::max(lost_in, each.version);
-    }
-    // So may a former one, because a layout ends without waiting for its handover.
-    for (const ring::Member& member : layout.members()) {
-      if (layout.RegionOf(member).id() != region) continue;
-      const uint64_t version = RemovedIn(layouts, member.id, layout.version());
-      if (version != 0 && removed_zones.insert(member.zone).second) {
-        lost_in = std::max(lost_in, version);
-      }
+    // A pending or a former replica may have been the second zone of a write.
+    const ListedInRegion listed(list, layout.FindRegion(group.shares.front().region)->id());
+    for (const auto& [zone, version] : listed.zones) {
+      if (removed_zones.insert(zone).second) lost_in = std::max(lost_in, version);
     }
   }
   if (removed_zones.size() < buckets.w_zones) return {};
   const bool needs_cut = waits_for_zone && removed_zones.size() == 1;
   return {.version = lost_in,
           .zone = needs_cut ? std::optional(*removed_zones.begin()) : std::nullopt};
+}
+
+// What the removals mean for the writes that a bucket took with weaker quorums than it has now.
+std::vector<LostQuorum> FormerQuorumsLost(const ring::LayoutHistory& layouts, const LossList& list,
+                                          const std::string& name) {
+  std::vector<LostQuorum> lost;
+  for (auto each = list.former_quorums.lower_bound({.bucket = name, .quorum = {}});
+       each != list.former_quorums.end() && each->bucket == name; ++each) {
+    // As in GroupsAtStake.
+    if (layouts.newest().FindRegion(each->quorum.region) == nullptr) continue;
+    lost.push_back(SloppyQuorumLost(layouts, list, each->quorum, /*w_zones=*/1));
+  }
+  return lost;
 }
 
 struct GroupInLayout {
@@ -300,7 +285,7 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
                                             const insight::BucketRules& rules,
                                             const std::string& name,
                                             const insight::LostBuckets& recorded,
-                                            const ring::MissedRemovals& missed) {
+                                            const LossList& list) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
     const std::string regions = RegionsLostSince(recorded.layout, layouts, table, name);
@@ -316,17 +301,22 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   // The mark of a colocated database has one partition, which stands for all its keys.
   const auto only = insight::OnlyPartitionOf(newest, name);
   ring::BucketLoss loss{.partition_bits = only ? 0 : newest.partition_bits(), .refuses = refuses};
+  const auto is_new_mark = [&](const LostQuorum& lost) {
+    return lost.version > recorded.layout && !lost.zone;
+  };
+  const bool has_lost_former_quorum =
+      !buckets.linearizable &&
+      std::ranges::any_of(FormerQuorumsLost(layouts, list, name), is_new_mark);
   bool has_news = false;
   for (uint32_t i = 0; i < ring::PartitionCount(loss.partition_bits); ++i) {
     const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
     const bool is_gone = replicas.LostIn(partition) > recorded.layout;
     const auto has_lost_quorum = [&](const GroupInLayout& each) {
-      const LostQuorum lost =
-          QuorumLostIn(layouts, missed, *each.layout, buckets, *each.group, partition);
-      return lost.version > recorded.layout && !lost.zone;
+      return is_new_mark(
+          QuorumLostIn(layouts, list, *each.layout, buckets, *each.group, partition));
     };
     const bool is_new =
-        is_gone ||
+        is_gone || has_lost_former_quorum ||
         std::ranges::any_of(GroupsAtStake(layouts, rules, buckets, partition), has_lost_quorum);
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
     if (!is_new && !was_marked) continue;
@@ -343,8 +333,9 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  const ring::MissedRemovals& missed) {
+                                                  LossList list) {
   if (!layouts.RemovesMembers()) return std::nullopt;
+  list.AddLayouts(layouts, table);
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
   bool has_news = false;
@@ -354,7 +345,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   }
   // The empty name comes first, so an intact bucket is listed only as an exception from that.
   for (const std::string& name : names) {
-    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, missed);
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, list);
     has_news |= grown.has_value();
     ring::BucketLoss loss = grown.value_or(recorded.Of(name));
     if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);
@@ -365,19 +356,23 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
 }
 
 std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
-                                                    const node::BucketTable& table,
-                                                    const ring::MissedRemovals& missed) {
+                                                    const node::BucketTable& table, LossList list) {
   std::map<std::string, uint64_t> zones;
   if (!layouts.RemovesMembers()) return zones;
+  list.AddLayouts(layouts, table);
+  const auto note = [&](const LostQuorum& lost) {
+    if (!lost.zone) return;
+    uint64_t& version = zones[std::string(*lost.zone)];
+    version = std::max(version, lost.version);
+  };
+  for (const LossList::FormerQuorum& each : list.former_quorums)
+    std::ranges::for_each(FormerQuorumsLost(layouts, list, each.bucket), note);
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kHidden);
   for (const insight::BucketClass& buckets : rules->classes) {
     for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
       if (buckets.partition && buckets.partition->value != i) continue;
       for (const auto& [layout, group] : GroupsAtStake(layouts, *rules, buckets, {i})) {
-        const LostQuorum lost = QuorumLostIn(layouts, missed, *layout, buckets, *group, {i});
-        if (!lost.zone) continue;
-        uint64_t& version = zones[std::string(*lost.zone)];
-        version = std::max(version, lost.version);
+        note(QuorumLostIn(layouts, list, *layout, buckets, *group, {i}));
       }
     }
   }

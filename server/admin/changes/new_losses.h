@@ -9,9 +9,8 @@
 
 #include "node/routing/bucket.h"
 #include "ring/layout_history.h"
-#include "ring/missed_removals.h"
+#include "server/admin/changes/loss_list.h"
 #include "server/insight/settings/lost_buckets.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -20,17 +19,17 @@ namespace eddy::server {
 // has copied it. A region is lost when that happens to all its members with data. A partition
 // is outdated when it happens to enough members to have acknowledged a write by themselves, unless
 // they are all in one zone and could have done so only while that was cut off. Where fallback nodes
-// count, so do the members whose removal a removed member has `missed`.
+// count, those are any machines of the region that are on the `list`, or removed in a live layout.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded,
-                                                  const ring::MissedRemovals& missed = {});
+                                                  LossList list = {});
 
 // The zones to which that exception applies, each with the layout that removed the last of those
 // members.
 std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
                                                     const node::BucketTable& table,
-                                                    const ring::MissedRemovals& missed = {});
+                                                    LossList list = {});
 
 // `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
 // that changes nothing. The names are those of DistinctBuckets.

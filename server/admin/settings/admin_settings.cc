@@ -14,6 +14,7 @@
 #include "server/admin/admin_undo.h"
 #include "server/admin/changes/bucket_moves.h"
 #include "server/admin/changes/change_judge.h"
+#include "server/admin/changes/loss_list.h"
 #include "server/admin/changes/region_checks.h"
 #include "server/admin/changes/region_rename.h"
 #include "server/admin/changes/replica_moves.h"
@@ -361,6 +362,11 @@ bool RestoresSettings(const SettingsOrder& order) {
 Status ReviewRecords(SettingsOrder* order) {
   for (SettingsChange& change : order->changes) {
     if (!change.name.starts_with(Settings::kRecordPrefix)) continue;
+    if (change.name == LossList::kSetting) {
+      return Fail(Code::kInvalidArgument,
+                  "only the nodes change the list of losses. They empty it when they have verified "
+                  "all replicas, and 'eddyctl cluster wait' waits for that");
+    }
     // An older eddyctl would copy the records of the cluster that was backed up.
     if (change.seen == 0 && RestoresSettings(*order)) change.value.reset();
     if (!change.value) continue;

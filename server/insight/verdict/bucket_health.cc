@@ -148,7 +148,7 @@ class ReplicaSet {
     const bool is_alone =
         primaries == 0 ? Fallbacks(vantage.writable) < Fallbacks(vantage.reached) : primaries == 1;
     if ((owners & readers()) == 0 && is_alone) return Service::kRefused;
-    const node::PlaceMask held = HeldByFallbacks(vantage);
+    const node::PlaceMask held = placement_.PlacesOfStandIns(owners, Fallbacks(vantage.writable));
     return placement_.Suffices(owners, held, pw) ? Service::kFallback : Service::kRefused;
   }
 
@@ -223,24 +223,6 @@ class ReplicaSet {
   size_t Fallbacks(const std::set<NodeId>& up) const {
     const auto is_up = [&](node::PeerIndex peer) { return up.contains(peers_.ids[peer.value]); };
     return static_cast<size_t>(std::ranges::count_if(placement_.stand_ins, is_up));
-  }
-
-  // A coordinator first gives the places of unreachable replicas to fallback nodes. Only those that
-  // are left over can take the place of a node that then refuses the write for its full disk.
-  node::PlaceMask HeldByFallbacks(const Vantage& vantage) const {
-    node::PlaceMask asked = Owners(vantage.reached);
-    node::PlaceMask held = 0;
-    size_t left_over = 0;
-    for (const node::PeerIndex peer : placement_.stand_ins) {
-      const NodeId id = peers_.ids[peer.value];
-      if (!vantage.reached.contains(id)) continue;
-      const node::PlaceMask place = placement_.PlacesOfStandIns(asked, 1);
-      asked |= place;
-      if (!vantage.writable.contains(id)) continue;
-      held |= place;
-      if (place == 0) ++left_over;
-    }
-    return held | placement_.PlacesOfStandIns(Owners(vantage.writable) | held, left_over);
   }
 
   Needed NeededFor(Figure figure) const {

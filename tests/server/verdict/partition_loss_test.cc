@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -199,41 +200,111 @@ TEST(PartitionLoss, AFormerReplicaMayHaveBeenTheSecondZone) {
   EXPECT_FALSE(is_marked(2));
 }
 
-TEST(PartitionLoss, AMemberThatWasDownDuringARemovalMayHaveHadTheOtherCopy) {
-  std::vector<ring::Member> members;
-  for (uint64_t k = 1; k <= 6; ++k) {
-    const std::string number = std::to_string(k);
-    members.push_back({.id = {1, k}, .name = "n" + number, .zone = "z" + number});
+// A ring whose moves end at once, and whose list of losses is never verified.
+class UnverifiedRing {
+ public:
+  explicit UnverifiedRing(const std::vector<std::string>& zones) : history_(LayoutOf(zones)) {}
+
+  node::BucketTable& table() { return table_; }
+  LossList& list() { return list_; }
+  const ring::Layout& layout() const { return history_.newest(); }
+  const std::map<std::string, uint64_t>& noted_zones() const { return noted_zones_; }
+
+  // Returns the buckets that the change marks.
+  insight::LostBuckets Change(const std::vector<ring::Member>& members) {
+    const auto plan = ring::PlanLayout({.members = members, .previous = &layout()});
+    EXPECT_TRUE(history_.Add(ring::Target{.layout = plan->layout}));
+    const auto lost = WithNewLosses(history_, table_, {}, list_);
+    noted_zones_ = ZonesWithLostQuorum(history_, table_, list_);
+    list_.AddLayouts(history_, table_);
+    const cluster::Settings none;
+    const auto stored =
+        none.With({.id = "1", .by = "", .at = {}, .changes = {list_.ChangeOf(none)}});
+    EXPECT_EQ(LossList::Of(stored.value()), list_);
+    history_ = ring::LayoutHistory(plan->layout);
+    return lost.value_or(insight::LostBuckets());
   }
-  node::BucketTable table;
-  ASSERT_TRUE(table.Set("strict", {.sloppy = false}));
-  const auto remove_last = [&](ring::LayoutHistory* history) {
-    const auto all = history->newest().members();
-    const auto plan = ring::PlanLayout(
-        {.members = std::vector(all.begin(), all.end() - 1), .previous = &history->newest()});
-    EXPECT_TRUE(history->Add(ring::Target{.layout = plan->layout}));
-  };
-  const auto losses = [&](bool comes_back) {
-    ring::LayoutHistory history(ring::PlanLayout({.members = members})->layout);
-    ring::MissedRemovals missed;
-    const auto is_not_n5 = [&](NodeId id) { return id != members[4].id; };
-    remove_last(&history);
-    missed.Follow(history, is_not_n5);
-    EXPECT_FALSE(WithNewLosses(history, table, {}, missed));
-    history = ring::LayoutHistory(history.newest());
-    missed.Follow(history, [&](NodeId id) { return comes_back || is_not_n5(id); });
-    remove_last(&history);
-    missed.Follow(history, is_not_n5);
-    return WithNewLosses(history, table, {}, missed);
-  };
-  EXPECT_FALSE(losses(true));
-  const auto lost = losses(false);
-  ASSERT_TRUE(lost);
-  EXPECT_TRUE(lost->Contains("carts"));
-  EXPECT_FALSE(lost->Contains("strict"));
+  insight::LostBuckets RemoveLast() {
+    return Change({layout().members().begin(), layout().members().end() - 1});
+  }
+
+ private:
+  static ring::Layout LayoutOf(const std::vector<std::string>& zones) {
+    std::vector<ring::Member> members;
+    for (const std::string& zone : zones) {
+      const size_t number = members.size() + 1;
+      members.push_back({.id = {1, number}, .name = "n" + std::to_string(number), .zone = zone});
+    }
+    return ring::PlanLayout({.members = members})->layout;
+  }
+
+  ring::LayoutHistory history_;
+  node::BucketTable table_;
+  LossList list_;
+  std::map<std::string, uint64_t> noted_zones_;
+};
+
+TEST(LossList, TwoRemovalsMarkABucketWithFallbackNodesUnlessAVerificationIsBetweenThem) {
+  for (const bool verifies : {false, true}) {
+    UnverifiedRing ring({"a", "b", "c", "d", "e", "f"});
+    ASSERT_TRUE(ring.table().Set("strict", {.sloppy = false}));
+    ASSERT_TRUE(ring.table().Set("five", {.n = 5}));
+    EXPECT_THAT(ring.RemoveLast().Names(), testing::IsEmpty());
+    if (verifies) ring.list() = {};
+    const insight::LostBuckets lost = ring.RemoveLast();
+    EXPECT_EQ(lost.Of("carts").outdated.size(), verifies ? 0 : ring.layout().partition_count());
+    EXPECT_FALSE(lost.Contains("strict"));
+    EXPECT_FALSE(lost.Contains("five"));
+  }
 }
 
-// The new member may have been a fallback node, by steps that only the removed members knew of.
+TEST(LossList, TwoRemovalsInOneZoneGetANote) {
+  UnverifiedRing ring({"a", "b", "c", "c", "c"});
+  ring.RemoveLast();
+  EXPECT_THAT(ring.noted_zones(), testing::IsEmpty());
+  EXPECT_THAT(ring.RemoveLast().Names(), testing::IsEmpty());
+  EXPECT_THAT(ring.noted_zones(), testing::ElementsAre(testing::Pair("c", 3)));
+}
+
+TEST(LossList, AMachineThatIsReplacedAgainCountsOnce) {
+  UnverifiedRing ring({"", "", "", ""});
+  for (int i = 0; i < 3; ++i) {
+    std::vector<ring::Member> members = ring.layout().members();
+    ++members.back().id.high;
+    EXPECT_THAT(ring.Change(members).Names(), testing::IsEmpty());
+  }
+}
+
+TEST(LossList, OneRemovalMarksABucketWhoseWritesHadOneCopyUntilLately) {
+  UnverifiedRing ring({"a", "b", "c"});
+  node::BucketTable before;
+  ASSERT_TRUE(before.Set("raised", {.w = 1}));
+  ASSERT_TRUE(ring.table().Set("raised", {}));
+  ring.list().AddBucketChange(ring.layout(), before, ring.table());
+  EXPECT_THAT(ring.RemoveLast().Names(), testing::ElementsAre("raised"));
+}
+
+TEST(LossList, OneZoneMarksABucketWhoseHintsAreOlderThanTheSecondZone) {
+  UnverifiedRing ring({"a", "a", "a", "a"});
+  std::vector<ring::Member> members = ring.layout().members();
+  members.insert(members.begin(), {.id = {0, 9}, .name = "n9", .zone = "b"});
+  ring.Change(members);
+  EXPECT_FALSE(ring.RemoveLast().Contains("carts"));
+  EXPECT_TRUE(ring.RemoveLast().Contains("carts"));
+}
+
+TEST(LossList, StaysEmptyWhileASingleNodeGrowsIntoACluster) {
+  UnverifiedRing ring({"z1"});
+  for (uint64_t k = 2; k <= 5; ++k) {
+    std::vector<ring::Member> members = ring.layout().members();
+    const std::string number = std::to_string(k);
+    members.push_back({.id = {1, k}, .name = "n" + number, .zone = "z" + number});
+    ring.Change(members);
+    EXPECT_TRUE(ring.list().empty()) << k;
+  }
+}
+
+// The new member may have been a replica, by steps that only the removed members knew of.
 TEST(PartitionLoss, AForcedLayoutDoubtsThatPartitionsHadNotSwitched) {
   std::vector<ring::Member> members;
   for (uint64_t k = 1; k <= 6; ++k) {
@@ -249,7 +320,9 @@ TEST(PartitionLoss, AForcedLayoutDoubtsThatPartitionsHadNotSwitched) {
     for (const ptrdiff_t size : {founders + 1, founders - 1}) {
       EXPECT_TRUE(history.Add(ring::Target{.layout = layout_of(size, &history.newest())}));
     }
-    return WithNewLosses(history, {}, {}).has_value();
+    node::BucketTable table;
+    EXPECT_TRUE(table.Set("strict", {.sloppy = false}));
+    return WithNewLosses(history, table, {}).value().Contains("strict");
   };
   EXPECT_TRUE(is_marked(3));
   EXPECT_FALSE(is_marked(5)) << "a majority has voted, and so knew all steps";

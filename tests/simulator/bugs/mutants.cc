@@ -110,7 +110,8 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.sickness = IsOfSickness(bug);
   if (options.plan.sickness) options.length = kSicknessLength;
   options.plan.carts = IsOfCarts(bug);
-  options.plan.has_operator = IsOfOperators(bug);
+  options.plan.has_operator = IsOfOperators(bug) || IsOfThinWrites(bug);
+  if (IsOfThinWrites(bug)) options.plan.aim = Aim::kThinWrites;
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;
   options.plan.streams = IsOfStreams(bug);

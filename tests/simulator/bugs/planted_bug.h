@@ -37,6 +37,7 @@ enum class PlantedBug : uint16_t {
   kTwoAnswers,          // and now and then two
   kFlipBit,             // a value changes on its way to the disk
   kDropHint,            // a stand-in acknowledges a hint and does not keep it
+  kFallbackUncounted,   // a coordinator sends a hint, and does not count its fallback node
   kHintUnacked,         // a hint is removed when it is sent, before its owner has it
   kHintsStay,           // hints are never found again
   kHintAsOwn,           // a stand-in that coordinates writes its own record and no hint
@@ -163,6 +164,7 @@ enum class PlantedBug : uint16_t {
   kCancelKeepsOrders,     // a cancellation ignores the changes that wait
   kCancelKeepsLayout,     // a cancelled layout needs its quorum until all members answer
   kQuorumLossUnmarked,    // only the loss of all replicas is marked
+  kListEmptiedByMove,     // the list of losses is emptied without a verification
   kFourLayoutsOnly,       // no member is removed while four layouts are live
   kOrderInMemory,         // an order that waits is neither stored nor told to the others
   kVerdictIgnoresChange,  // the verdict leaves out the other live layouts
@@ -340,6 +342,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "two-answers",
                         "flip-bit",
                         "drop-hint",
+                        "fallback-uncounted",
                         "hint-unacked",
                         "hints-stay",
                         "hint-as-own",
@@ -464,6 +467,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "cancel-keeps-orders",
                         "cancel-keeps-layout",
                         "quorum-loss-unmarked",
+                        "list-emptied-by-move",
                         "four-layouts-only",
                         "order-in-memory",
                         "verdict-ignores-change",
@@ -627,6 +631,11 @@ constexpr bool IsOfTables(PlantedBug bug) {
 constexpr bool IsOfStreams(PlantedBug bug) {
   return bug > PlantedBug::kDroppedRowsKept && !IsOfLogs(bug);
 }
+constexpr bool IsOfThinWrites(PlantedBug bug) {
+  return bug == PlantedBug::kSyncedAtOnce || bug == PlantedBug::kLeaverSkipped ||
+         bug == PlantedBug::kCopyFromOne || bug == PlantedBug::kQuorumLossUnmarked ||
+         bug == PlantedBug::kListEmptiedByMove;
+}
 constexpr bool IsOfOperators(PlantedBug bug) {
   return bug >= PlantedBug::kOrderUnjudged && bug <= PlantedBug::kSilenceIsDeath;
 }
@@ -685,7 +694,6 @@ inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
                                                 PlantedBug::kFenceInMemory,
                                                 PlantedBug::kCopyBeforeFence,
                                                 PlantedBug::kLeaverSkipped,
-                                                PlantedBug::kCopyFromOne,
                                                 PlantedBug::kWritesOldOnly,
                                                 PlantedBug::kEarlierReportCounts,
                                                 PlantedBug::kAllAcknowledge,

@@ -58,6 +58,7 @@ struct AppliedWrite {
   // It replaced whatever this replica held, not what its client said.
   bool saw_all = false;
   std::string_view record;  // encoded, afterwards
+  uint64_t operation = 0;   // the coordinator's id of the write
 };
 
 // Where what a process does becomes visible. Nothing here may call back into the node.

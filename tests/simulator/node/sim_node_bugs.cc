@@ -343,6 +343,13 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
       node_->Receive(ProcessNow(), to, wire::WriteReply{.op = vote->op});
     }
   }
+  if (auto* const hint = std::get_if<wire::WriteRequest>(message);
+      setting_.bug == PlantedBug::kFallbackUncounted && hint != nullptr &&
+      !hint->hint_for.IsNone() && hint->op != 0) {
+    const wire::WriteReply refusal{.op = std::exchange(hint->op, 0),
+                                   .error = Error{Code::kUnavailable, "not counted"}};
+    node_->Receive(ProcessNow(), to, refusal);
+  }
   if (setting_.bug == PlantedBug::kHintUnacked) {
     if (const auto* write = std::get_if<wire::WriteRequest>(message)) {
       // Whatever it is: a hint of the same key for that node is taken to be delivered.

@@ -148,7 +148,8 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                                           .stands_in = stands_in,
                                                           .sibling = sibling ? &*sibling : nullptr,
                                                           .saw_all = saw_all,
-                                                          .record = *result.record});
+                                                          .record = *result.record,
+                                                          .operation = result.id});
   }
   return true;
 }

@@ -15,6 +15,10 @@ namespace eddy::sim {
 
 namespace {
 
+bool IsEventualBucket(const std::string& bucket) {
+  return std::ranges::count(kEventualBuckets, bucket) > 0;
+}
+
 // As if the operator could not dial this member.
 void HideMember(size_t index, PlantedBug bug, std::vector<insight::NodeFacts>* facts) {
   insight::NodeFacts& hidden = (*facts)[index];
@@ -35,7 +39,18 @@ OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster) {
                     .settings = std::bind_front(&OperatorChecks::NoteSettings, this)});
 }
 
+void OperatorChecks::NoteWeakQuorums(const ring::Layout& layout) {
+  for (const ring::Layout::Region& region : layout.regions()) {
+    std::set<std::string> zones;
+    for (const ring::MemberIndex index : region.Walk({})) zones.insert(layout.member(index).zone);
+    has_had_one_copy_ |= region.Walk({}).size() < 2;
+    has_had_one_zone_ |= zones.size() < 2;
+  }
+}
+
 void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& after) {
+  NoteWeakQuorums(before);
+  NoteWeakQuorums(after);
   for (auto& [id, each] : accepted_) {
     each.is_done |= each.order.change && HasBegun(after, *each.order.change);
     each.is_done |= each.order.reversal == after.digest();
@@ -52,14 +67,14 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
                          cluster_.calm_for() >= kNoticeMax;
     if (member.leaving && answers && !node.disk_full()) continue;
     ++forced_removals_;
+    removed_zones_.insert(member.region + "/" + member.zone);
     if (answers && !node.disk_full() && !node.waits()) {
       cluster_.Wrong(
           fmt::format("handover: {} answers, and was removed with its data", member.name));
     }
     if (after.FindRegion(member.region) != nullptr) continue;
     // Eventual buckets are copied between regions in the background.
-    for (Written& write : written_)
-      write.is_excused |= write.bucket == "carts" || write.bucket == "strict";
+    for (Written& write : written_) write.is_excused |= IsEventualBucket(write.bucket);
   }
 }
 
@@ -72,10 +87,16 @@ void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
     if (forced_removals_ == 0) cluster_.Wrong("marks: a zone is noted, and no member was given up");
     for (Written& write : written_) write.is_excused |= write.is_in_one_zone;
   }
+  if (const auto* const carts = settings.Find(server::SettingOfBucket("carts")))
+    has_had_one_copy_ |= OperatedCluster::Json::parse(carts->text).value("n", 0) == 1;
   const insight::LostBuckets lost = server::LostBucketsOf(settings);
   if (lost.layout == std::exchange(marked_layout_, lost.layout)) return;
   if (forced_removals_ == 0)
     cluster_.Wrong("marks: a loss is marked, although no member was given up");
+  const bool is_one_failure =
+      forced_removals_ == 1 || (removed_zones_.size() == 1 && !has_had_one_zone_);
+  if (is_one_failure && !has_had_one_copy_ && lost.Contains("carts"))
+    cluster_.Wrong("marks: the loss of one machine or zone has marked a bucket with w = 2");
   for (Written& write : written_) {
     if (write.is_excused || !lost.Of(write.bucket).Contains(ring::TokenOf(write.bucket, write.key)))
       continue;
@@ -165,6 +186,15 @@ void OperatorChecks::Write() {
     requests.emplace_back(node, NewWrite(bucket));
   }
   Send(requests);
+}
+
+std::vector<std::pair<std::string, std::string>> OperatorChecks::PromisedEventualWrites() const {
+  std::vector<std::pair<std::string, std::string>> writes;
+  for (const Written& write : written_) {
+    if (IsEventualBucket(write.bucket) && !write.is_excused && !write.is_in_one_zone)
+      writes.emplace_back(write.bucket, write.key);
+  }
+  return writes;
 }
 
 void OperatorChecks::ReadBack() {

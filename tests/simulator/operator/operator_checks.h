@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/insight/verdict/bucket_health.h"
@@ -18,6 +19,7 @@ namespace eddy::sim {
 // With fallback nodes, without them, linearizable, and with a replicated log.
 inline constexpr std::array<const char*, 4> kOperatedBuckets = {"carts", "strict", "locks",
                                                                 "redis:1"};
+inline constexpr std::array<const char*, 2> kEventualBuckets = {"carts", "strict"};
 
 class OperatorChecks {
  public:
@@ -28,6 +30,12 @@ class OperatorChecks {
 
   // One new key in each bucket.
   void Write();
+  // A put of a new key.
+  wire::ClientRequest NewWrite(const std::string& bucket, std::optional<uint32_t> partition = {});
+  // ReadBack expects the writes that are acknowledged.
+  std::vector<wire::ClientReply> Send(const std::vector<OperatedCluster::Request>& requests);
+  // The buckets and keys of the writes to kEventualBuckets that must not be lost without a mark.
+  std::vector<std::pair<std::string, std::string>> PromisedEventualWrites() const;
   // Requires a healthy cluster.
   void ReadBack();
   void CheckVerdict();
@@ -59,10 +67,9 @@ class OperatorChecks {
     bool is_done = false;
   };
 
-  wire::ClientRequest NewWrite(const std::string& bucket, std::optional<uint32_t> partition = {});
-  std::vector<wire::ClientReply> Send(const std::vector<OperatedCluster::Request>& requests);
   std::optional<std::string> CommonState() const;
   void NoteLayout(const ring::Layout& before, const ring::Layout& after);
+  void NoteWeakQuorums(const ring::Layout& layout);
   void NoteSettings(const cluster::Settings& settings);
 
   OperatedCluster& cluster_;
@@ -70,6 +77,10 @@ class OperatorChecks {
   std::map<cluster::OrderId, Accepted> accepted_;
   uint64_t keys_ = 0;
   uint64_t forced_removals_ = 0;
+  std::set<std::string> removed_zones_;  // of those members
+  // Whether a write to "carts" may ever have been promised only one machine, or one zone.
+  bool has_had_one_copy_ = false;
+  bool has_had_one_zone_ = false;
   uint64_t marked_layout_ = 0;
   uint64_t noted_layout_ = 0;  // of the last lost zone
 };

@@ -2,7 +2,8 @@
 // while nodes are down, full, cut off or lost. The commands run eddyd's own admin calls. In the end
 // the operator repairs what can be repaired, and follows the advice of `doctor`. The rules:
 //
-//   marks     every acknowledged write is read in the end, unless it was marked as lost
+//   marks     every acknowledged write is read in the end, unless it was marked as lost;
+//             one lost machine or zone marks no bucket whose writes have two copies
 //   service   no change makes requests fail that succeeded before it
 //   handover  a member that answers is removed only after it has handed over its data
 //   cancel    a cancellation leaves no change waiting, and gives the former service back
@@ -10,15 +11,17 @@
 //   advice    doctor agrees with the verdict, gives up no running node, and leads to recovery
 //   orders    an accepted order is carried out or the log says why not, unless all nodes that
 //             could know it are gone
-//   settles   any sequence of losses ends in a settled ring
+//   settles   any sequence of losses ends in a settled ring, whose replicas are verified
 //   split     no two layouts have the same version
+//
+// thin_writes.h and drawn_states.h aim such runs at the states in which most faults were found.
 #pragma once
 
 #include "tests/simulator/cluster.h"
 
 namespace eddy::sim {
 
-// Only the seed, the bug and the listener of `options` count.
+// Only the seed, the aim, the bug and the listener of `options` count.
 Report RunOperatorWorld(const RunOptions& options);
 
 }  // namespace eddy::sim

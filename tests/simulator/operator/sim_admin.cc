@@ -1,7 +1,9 @@
 #include "tests/simulator/operator/sim_admin.h"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/admin/admin.h"
 #include "server/admin/admin_process.h"
@@ -19,16 +21,37 @@ node::BucketTable SimAdmin::BucketsOf(const cluster::Settings& settings) {
   return server::BucketsOf(settings).value();
 }
 
-bool SimAdmin::HidesLoss() const {
-  if (bug_ != PlantedBug::kQuorumLossUnmarked || cluster_.layouts() == nullptr) return false;
-  const auto lost = server::WithNewLosses(*cluster_.layouts(), node_.buckets(), {});
-  return lost && std::ranges::all_of(lost->losses, [](const auto& each) {
+bool SimAdmin::IsHidden(const insight::LostBuckets& lost) const {
+  return bug_ == PlantedBug::kQuorumLossUnmarked &&
+         std::ranges::all_of(lost.losses, [](const auto& each) {
            return each.second.empty() || each.second.keeps_replicas();
          });
 }
 
+bool SimAdmin::HidesLoss() const {
+  if (bug_ != PlantedBug::kQuorumLossUnmarked || cluster_.layouts() == nullptr) return false;
+  const auto lost = server::WithNewLosses(*cluster_.layouts(), node_.buckets(), {},
+                                          server::LossList::Of(cluster_.settings()));
+  return lost && IsHidden(*lost);
+}
+
+void SimAdmin::EmptyLossList(Now now) {
+  const cluster::Settings& settings = cluster_.settings();
+  if (cluster_.layouts() == nullptr || cluster_.layouts()->live().size() > 1 ||
+      settings.Find(server::LossList::kSetting) == nullptr) {
+    return;
+  }
+  const std::string id = "emptied after " + std::to_string(settings.version());
+  if (cluster_.Waits(id)) return;
+  static_cast<void>(cluster_.Order(now, {.id = id,
+                                         .by = "a bug",
+                                         .at = now.wall,
+                                         .changes = {server::LossList().ChangeOf(settings)}}));
+}
+
 void SimAdmin::Tick(Now now) {
-  if (HidesLoss() || marker_.Record(now, config_, node_.buckets(), nullptr, &cluster_, &random_)) {
+  if (bug_ == PlantedBug::kListEmptiedByMove) EmptyLossList(now);
+  if (HidesLoss() || marker_.Record(now, config_, &node_, nullptr, &cluster_, &random_)) {
     cluster_.Follow(node_.report());
   }
   if (bug_ != PlantedBug::kCancelKeepsLayout) gate_.EndCancelledChange(now, node_, &cluster_);
@@ -86,6 +109,24 @@ wire::NodeStatus SimAdmin::Status() const {
     if (newest.has_regions()) status.regions.push_back(region.name());
   }
   return status;
+}
+
+std::optional<insight::LostBuckets> SimAdmin::LossesWithout(std::span<const NodeId> members) const {
+  ring::LayoutHistory layouts = *cluster_.layouts();
+  if (!members.empty()) {
+    std::vector<ring::LayoutChange> changes;
+    for (const NodeId id : members)
+      changes.push_back({.kind = ring::LayoutChange::Kind::kRemove, .id = id});
+    const auto plan = cluster_.PlanOnly(changes);
+    if (!plan || plan->layout.regions().size() != layouts.newest().regions().size() ||
+        !layouts.Add(plan->layout)) {
+      return std::nullopt;
+    }
+  }
+  const insight::LostBuckets recorded = server::LostBucketsOf(cluster_.settings());
+  const auto lost = server::WithNewLosses(layouts, node_.buckets(), recorded,
+                                          server::LossList::Of(cluster_.settings()));
+  return lost && !IsHidden(*lost) ? *lost : recorded;
 }
 
 insight::BucketRules SimAdmin::Rules() const {

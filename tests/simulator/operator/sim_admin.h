@@ -2,12 +2,16 @@
 // calls, the gate for changes and the marker of losses. Most of this mode's injected bugs are here.
 #pragma once
 
+#include <optional>
+#include <span>
+
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "server/admin/changes/change_gate.h"
 #include "server/admin/changes/loss_marker.h"
 #include "server/config/config.h"
+#include "server/insight/settings/lost_buckets.h"
 #include "storage/engine.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "wire/admin.h"
@@ -31,10 +35,15 @@ class SimAdmin {
   // These require a member.
   wire::NodeStatus Status() const;
   insight::BucketRules Rules() const;
+  // What would be marked if these members were removed by force now; nullopt if they cannot be, or
+  // if a region would go with them.
+  std::optional<insight::LostBuckets> LossesWithout(std::span<const NodeId> members) const;
   const ring::Layout& layout() const { return node_.layout(); }
 
  private:
+  bool IsHidden(const insight::LostBuckets& lost) const;
   bool HidesLoss() const;
+  void EmptyLossList(Now now);
 
   cluster::Cluster& cluster_;
   node::Node& node_;

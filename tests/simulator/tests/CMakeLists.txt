@@ -14,6 +14,10 @@ target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE
 eddy_add_test(simulator_long_test long $<TARGET_FILE:simulator_test> tests/simulator/tests/seeds_test.cc)
 eddy_add_test(simulator_rewind_long_test long $<TARGET_FILE:simulator_test> --gtest_filter=RewindSeeds.*)
 set_tests_properties(simulator_long_test simulator_rewind_long_test PROPERTIES TIMEOUT 3600 COST 900 ENVIRONMENT EDDY_LONG=1)
+eddy_python_test(hunt_test SCRIPT hunt_test.py)
+# The seeds are fixed, so that the tier's result depends on the commit. `./dev sim --hunt` draws fresh ones.
+eddy_add_test(sim_hunt_test deep $<TARGET_FILE:eddy-sim> --hunt 2m --jobs 2 --seeds 100001..200000)
+set_tests_properties(sim_hunt_test PROPERTIES TIMEOUT 900 COST 120 PROCESSORS 2)
 eddy_python_test(log_model_test SCRIPT log_model_test.py DEEP)
 # Both builds must be of the same sources: `./dev test --deep` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

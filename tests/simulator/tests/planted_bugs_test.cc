@@ -31,20 +31,22 @@ class PlantedBugs : public ::testing::TestWithParam<PlantedBug> {};
 TEST_P(PlantedBugs, AreFound) {
   std::ifstream file(EDDY_CATCHING_SEEDS);
   const std::string known{std::istreambuf_iterator<char>(file), {}};
-  const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known), /*tries_max=*/50);
+  // A seed with thin writes costs a tenth of the others.
+  const uint32_t tries_max = IsOfThinWrites(GetParam()) ? 500 : 50;
+  const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known), tries_max);
   EXPECT_NE(mutant.violation, "")
-      << "neither the recorded seed nor 50 others catch it; run ./dev mutants --record "
+      << "neither the recorded seed nor the others catch it; run ./dev mutants --record "
          "tests/simulator/catching_seeds.txt";
   const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
   static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, bool, bool, bool, bool,
-                             std::string, uint32_t>>
+                             Aim, std::string, uint32_t>>
       checked;
   const auto& plan = without_bug.plan;
   if (checked
           .emplace(plan.seed, plan.regions, plan.tables, plan.streams, plan.log, plan.admission,
                    plan.connections, plan.availability, plan.sickness, plan.rewind,
-                   plan.has_operator, plan.focus + plan.schedule, plan.nodes.value_or(0))
+                   plan.has_operator, plan.aim, plan.focus + plan.schedule, plan.nodes.value_or(0))
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   }

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -55,6 +56,23 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
       EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --seed " << seed << " " << mode;
     }
   }
+}
+
+TEST(TenSeeds, OfEachAimKeepEveryPromise) {
+  std::map<std::string, uint64_t> counters;
+  RunOptions options;
+  options.plan.has_operator = true;
+  for (const auto& [aim, flag] : {std::pair(Aim::kThinWrites, "--thin-writes"),
+                                  std::pair(Aim::kDrawnStates, "--drawn-states")}) {
+    options.plan.aim = aim;
+    for (options.plan.seed = 1; options.plan.seed <= 10; ++options.plan.seed) {
+      const Report report = RunWorld(options);
+      EXPECT_EQ(report.violation, "") << "eddy-sim " << flag << " --seed " << options.plan.seed;
+      for (const auto& [name, value] : report.counters) counters[name] += value;
+    }
+  }
+  EXPECT_GT(counters["losses_considered"], 10U);
+  EXPECT_GT(counters["verdicts_checked"], 10U);
 }
 
 void ExpectConnectionsInOrder(uint64_t first_seed, uint64_t last_seed) {

@@ -33,7 +33,8 @@ struct Moving {
   std::set<std::string> unreachable;  // see NamesOfUnreachable
   std::set<std::string> full;         // awaited members without disk space
   bool can_cancel = true;
-  bool keeps_surplus = false;  // of a cancelled change, until those are back
+  bool keeps_surplus = false;          // of a cancelled change, until those are back
+  std::string verification_waits_for;  // not empty: it cannot end now, so it is not awaited
 };
 
 // As membership commands name them: whole machines, or else single cores.
@@ -77,6 +78,20 @@ void NoteFullReceivers(const Json& giver, Moving* moving) {
   for (const Json& member : giver.at("members")) {
     const auto name = member.at("name").get<std::string>();
     if (full.contains(name) && member.at("id") != giver.at("id")) moving->full.insert(name);
+  }
+}
+
+// After a removal without a handover, the members verify that all replicas have every write again.
+void NoteVerification(const Json& verification, Moving* moving) {
+  if (verification.is_null()) return;
+  const auto blocked_by = verification.at("blocked_by").get<std::vector<std::string>>();
+  if (verification.at("awaits_upgrade").get<bool>()) {
+    moving->verification_waits_for = "all nodes run this version";
+  } else if (!blocked_by.empty()) {
+    moving->verification_waits_for = fmt::format("{} {} up and not full", Listed(blocked_by),
+                                                 blocked_by.size() == 1 ? "is" : "are");
+  } else {
+    moving->settled = false;
   }
 }
 
@@ -137,6 +152,7 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   // is complete without that, because the former replicas have never stopped taking the writes.
   moving.keeps_surplus = !is_handed_over && is_cancelled && !moving.unreachable.empty();
   moving.settled = moving.settled && (is_handed_over || moving.keeps_surplus);
+  NoteVerification(newest->value("verification", Json()), &moving);
   moving.can_cancel = newest->value("can_cancel", true);
   const Json moves = newest->value("moves", Json());
   if (!moves.is_null()) NoteAwaitedMembers(moves, &moving);
@@ -181,6 +197,7 @@ void PrintSettled(const Output& output, const Moving& moving) {
   const std::vector<std::string> absent(moving.unreachable.begin(), moving.unreachable.end());
   if (output.json()) {
     Json answer = {{"layout_version", moving.version}, {"settled", true}};
+    if (!moving.verification_waits_for.empty()) answer["verified"] = false;
     if (moving.keeps_surplus) answer["surplus_waits_for"] = absent;
     output.Json(answer);
   } else if (moving.keeps_surplus) {
@@ -191,6 +208,11 @@ void PrintSettled(const Output& output, const Moving& moving) {
   } else {
     output.Line(fmt::format("Layout {} is in force, and all data has moved.", moving.version));
   }
+  if (moving.verification_waits_for.empty()) return;
+  output.Aside(
+      fmt::format("The replicas are verified once {}. Until then, removing a further dead node may "
+                  "mark a loss.",
+                  moving.verification_waits_for));
 }
 
 struct EndedOrders {
@@ -266,7 +288,7 @@ static ExitCode AwaitMoves(const GlobalOptions& global,
   if (waited->interrupted) {
     output.Note(fmt::format("Not finished; the change continues in the background. Waiting for {}",
                             moving.awaited.empty()
-                                ? "previous replicas to hand over their data"
+                                ? "the members to hand over and verify their data"
                                 : fmt::format("{}", fmt::join(moving.awaited, ", "))));
     return ExitCode::kInterrupted;
   }
