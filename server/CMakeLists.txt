@@ -109,6 +109,7 @@ eddy_library(eddy_server
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/crowded_slot.cc
           admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
+          admin/settings/bucket_plan.cc
           admin/admin_tasks.cc admin/cluster_answers.cc admin/cluster_links.cc admin/member_rounds.cc admin/changes/replica_moves.cc
           admin/settings/settings_sync.cc admin/settings/previous_release.cc
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc

@@ -40,8 +40,7 @@ struct FixedMessage {
 struct FixedReply {
   uint32_t to_vtable = kToBodyVtable;
   uint8_t flag = 0;
-  uint8_t always_true = 1;
-  uint16_t padding = 0;
+  std::array<uint8_t, 3> padding = {};
 };
 
 struct FixedRead {
@@ -91,8 +90,7 @@ constexpr FixedHead kReadRequestHead =
                    {flat::ReadRequest::VT_EPOCH, offsetof(FixedRead, epoch)}});
 constexpr FixedHead kReadReplyHead =
     MakeFixedHead(flat::PeerBody::ReadReply, sizeof(FixedReply),
-                  {{flat::ReadReply::VT_SAME, offsetof(FixedReply, flag)},
-                   {flat::ReadReply::VT_TAKES_BRIEF, offsetof(FixedReply, always_true)}});
+                  {{flat::ReadReply::VT_SAME, offsetof(FixedReply, flag)}});
 constexpr FixedHead kWriteRequestHead =
     MakeFixedHead(flat::PeerBody::WriteRequest, offsetof(FixedWrite, key_bytes),
                   {{flat::WriteRequest::VT_KEY, offsetof(FixedWrite, to_key)},

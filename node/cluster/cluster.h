@@ -65,6 +65,7 @@ class Cluster {
   NodeId id() const { return membership_.self().id; }
   // Null: this process is, and was, a member of no cluster. For people; nodes go by the view.
   const ring::LayoutHistory* layouts() const { return membership_.history(); }
+  bool has_regions() const { return layouts() != nullptr && layouts()->has_regions(); }
   // Changes whenever layouts() does.
   uint64_t layout_changes() const { return membership_.changes(); }
   // This process is to be made anew, with this number; see node/cluster/membership.h, also for all

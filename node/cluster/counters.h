@@ -25,7 +25,7 @@ enum class Count : uint8_t {
   kPartitionStepsChosen,
 };
 
-inline constexpr std::array<std::string_view, 13> kCountNames = {
+inline constexpr std::array<std::string_view, 12> kCountNames = {
     "clusters_founded",  "layout_ballots",    "layouts_chosen", "layouts_forced",
     "layouts_refused",   "settings_chosen",   "clocks_far_off", "refused_busy",
     "refused_malformed", "refused_strangers", "store_errors",   "partition_steps_chosen",

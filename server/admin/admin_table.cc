@@ -16,6 +16,7 @@
 #include "server/admin/cluster_answers.h"
 #include "server/admin/cluster_links.h"
 #include "server/admin/settings/admin_settings.h"
+#include "server/admin/settings/bucket_plan.h"
 #include "server/store/backup_keeper.h"
 
 namespace eddy::server {
@@ -91,6 +92,15 @@ constexpr std::array kTable = {
                 kCursorArgument,
                 {"node"}}},
               Reveals::kAnyKey},
+    AdminCall{"buckets.plan",
+              PlanBucketChange,
+              kLooks,
+              "lists a bucket's properties, and previews a change of them",
+              {{{"bucket"},
+                {"properties", ArgumentKind::kOther},
+                {"vacant", ArgumentKind::kOther},
+                {"counts", ArgumentKind::kOther}}},
+              Reveals::kSettings},
     AdminCall{"buckets.rules",
               ShowBucketRules,
               kLooks,
@@ -100,7 +110,7 @@ constexpr std::array kTable = {
               ListStoredKeys,
               kLooks,
               "keys for which this node stores values, also expired ones and in hints, by pages",
-              {{{"buckets_base64", ArgumentKind::kOther}, kCursorArgument}},
+              {{{"buckets_base64", ArgumentKind::kOther}, kCursorArgument, {"node"}}},
               Reveals::kAnyKey},
     AdminCall{"changes.next",
               ChangeFeedHandler{},
@@ -153,6 +163,8 @@ constexpr std::array kTable = {
               kLooks,
               "previews the given or the staged membership changes",
               {{kChanges, {"staged", ArgumentKind::kOther}}}},
+    AdminCall{"cluster.preview", &kClusterPreviewCall, kLooks,
+              "previews the staged membership changes, with sizes and the members' warnings"},
     AdminCall{"cluster.recovery",
               &kClusterRecoveryCall,
               kLooks,

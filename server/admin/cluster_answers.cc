@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "base/text/base64.h"
 #include "base/text/text.h"
 #include "base/version.h"
+#include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/admin/bucket_rules.h"
@@ -23,6 +25,7 @@
 #include "server/insight/keys/explain.h"
 #include "server/insight/keys/trace.h"
 #include "server/insight/keys/vector_clocks.h"
+#include "server/insight/layout_estimates.h"
 #include "server/insight/repair.h"
 #include "server/insight/tasks.h"
 #include "server/insight/transfers.h"
@@ -249,6 +252,69 @@ AdminAnswer RecoveryOfAll(const ClusterSubject& subject, const Json& arguments,
   return RecoveryIn(subject, arguments, answers, 0);
 }
 
+// ---- cluster.preview
+
+Questions PreviewQuestions(const ClusterSubject&, const Json&) {
+  return WithoutArguments(
+      {kStatusQuestion, "process.show", "undo.show", "cluster.history", "cluster.plan"});
+}
+
+// The average over the members that answer; nullopt if they hold no replica.
+std::optional<uint64_t> AverageReplicaBytes(const Json& plan,
+                                            const std::vector<MemberAnswers>& answers) {
+  uint64_t bytes = 0;
+  uint64_t replicas = 0;
+  for (const MemberAnswers& member : answers) {
+    const auto status = StatusOf(member);
+    if (!status) continue;
+    bytes += status->data_bytes;
+    for (const Json& row : plan.at("members")) {
+      if (row.at("name") == status->name) replicas += row.at("replicas_before").get<uint64_t>();
+    }
+  }
+  return replicas == 0 ? std::nullopt : std::optional(bytes / replicas);
+}
+
+void WarnOfShortages(const std::vector<MemberAnswers>& answers, Json* plan) {
+  std::map<std::string, uint64_t> by_machine;  // whose cores share a disk
+  for (const auto& [name, bytes] : insight::BytesReceivedIn(*plan)) {
+    by_machine[std::string(ring::MachineOf(name))] += bytes;
+  }
+  for (const MemberAnswers& member : answers) {
+    const auto received = by_machine.find(member.member.name);
+    if (received == by_machine.end()) continue;
+    const Json disk = KnownJson(member, 1).value_or(Json::object()).value("disk", Json());
+    std::optional<uint64_t> free_bytes;
+    if (disk.contains("bytes_free")) free_bytes = disk.at("bytes_free").get<uint64_t>();
+    const bool is_full = insight::IsOutOfSpace({member.member, StatusOf(member)});
+    if (auto text = insight::SayShortage(received->first, received->second, is_full, free_bytes)) {
+      plan->at("warnings").push_back(*std::move(text));
+    }
+  }
+}
+
+AdminAnswer PreviewOfAll(const ClusterSubject& subject, const Json&,
+                         const std::vector<MemberAnswers>& answers) {
+  const auto own = std::ranges::find_if(
+      answers, [&](const MemberAnswers& each) { return each.member.id == subject.status.node; });
+  if (own == answers.end()) {
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
+  }
+  AdminAnswer planned = JsonOf(*own, 4);
+  if (!planned) return planned;
+  Json plan = insight::WithEstimates(*planned, AverageReplicaBytes(*planned, answers));
+  plan.erase("databases");
+  plan["summary"] = insight::SayMoves(plan);
+  WarnOfShortages(answers, &plan);
+  const std::vector<std::string> leaving = insight::LeavingIn(plan);
+  const AdminAnswer recovery = RecoveryIn(subject, {{"leaving", leaving}}, answers, 2);
+  if (!leaving.empty() && recovery && recovery->value("leaving_shortens", false)) {
+    plan.at("warnings").push_back(insight::SayShorterRecovery(leaving));
+  }
+  if (plan.contains("lacks_majority")) plan.at("warnings").push_back(insight::kLacksMajority);
+  return plan;
+}
+
 // ---- cluster.repair
 
 Questions RepairQuestions(const ClusterSubject&, const Json&) {
@@ -395,6 +461,7 @@ const ClusterCall kClusterDoctorCall{DoctorQuestions, FindingsOfAll};
 const ClusterCall kClusterEventsCall{EventsQuestions, EventsOfAll};
 const ClusterCall kClusterTasksCall{TasksQuestions, TasksOfAll};
 const ClusterCall kClusterRecoveryCall{RecoveryQuestions, RecoveryOfAll};
+const ClusterCall kClusterPreviewCall{PreviewQuestions, PreviewOfAll};
 const ClusterCall kClusterRepairCall{RepairQuestions, RepairOfAll};
 const ClusterCall kClusterTraceCall{TraceQuestions, TraceOfAll};
 const ClusterCall kExplainKeyCall{ExplainQuestions, ExplainToAll};

@@ -8,6 +8,7 @@
 //   cluster.events   as the events of 'eddyctl history --json'
 //   cluster.tasks    as 'eddyctl tasks --json' and 'eddyctl transfers --json'
 //   cluster.recovery as 'eddyctl bucket list --recovery --json'
+//   cluster.preview  as 'eddyctl cluster plan --json', and its sentences
 //   cluster.repair   as 'eddyctl repair status --json'
 //   cluster.trace    as 'eddyctl trace --next --json', for this node's HTTP clients
 //   key.explain      as 'eddyctl explain --json'
@@ -61,6 +62,7 @@ extern const ClusterCall kClusterDoctorCall;
 extern const ClusterCall kClusterEventsCall;
 extern const ClusterCall kClusterTasksCall;
 extern const ClusterCall kClusterRecoveryCall;
+extern const ClusterCall kClusterPreviewCall;
 extern const ClusterCall kClusterRepairCall;
 extern const ClusterCall kClusterTraceCall;
 extern const ClusterCall kExplainKeyCall;

@@ -13,4 +13,5 @@ eddy_library(eddy_insight
           doctor/doctor_balance.cc doctor/doctor_limits.cc doctor/doctor_outages.cc
           settings/backup_record.cc doctor/doctor_backups.cc doctor/doctor_machines.cc doctor/doctor_members.cc doctor/doctor_network.cc
           doctor/doctor_regions.cc settings/lost_zones.cc
+          layout_estimates.cc settings/bucket_losses.cc settings/typed_properties.cc
   LINKS eddy_base eddy_items eddy_lattice eddy_types eddy_ring eddy_wire fmt::fmt nlohmann_json::nlohmann_json)

@@ -158,8 +158,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   engine->table_files_ = table_files.get();
   engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
-    engine->compactor_ = std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(),
-                                                          recovery.get(), level_sizer.get(), std::move(ballast));
+    engine->compactor_ =
+        std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get(),
+                                         level_sizer.get(), std::move(ballast));
   }
   return engine;
 }

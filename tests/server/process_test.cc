@@ -143,6 +143,7 @@ TEST_F(ProcessTest, RefusesADoorThatIsTakenBeforeItTouchesTheDirectory) {
   // Nobody's port, and a host that is not ours.
   config.native = 7400;
   config.listen = "192.0.2.1";
+  config.insecure = true;
   const auto problem = Start(config);
   ASSERT_TRUE(problem.has_value());
   EXPECT_EQ(problem->exit, ExitCode::kDoor);

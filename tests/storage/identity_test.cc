@@ -275,8 +275,8 @@ TEST_F(IdentityTest, FindsEveryFlippedBitInItsRows) {
          {Space::kMeta, VotesRowKey(), VotesRowValue("votes")}});
   ASSERT_TRUE(CloseIdentity(&engine_, lattice::History{1}).has_value());
   const auto rows = MetaRows();
-  ASSERT_EQ(rows.size(), 9u)
-      << "format, cluster, node, name, actor, clean, the witness, layouts and votes";
+  ASSERT_EQ(rows.size(), 10u)
+      << "format, common-format, cluster, node, name, actor, clean, the witness, layouts and votes";
   for (const auto& [key, value] : rows) {
     for (size_t bit = 0; bit < value.size() * 8; ++bit) {
       std::string rotten = value;

@@ -144,7 +144,7 @@ void TableRestore::NoteDifferences(const std::string& name, const insight::Table
         name, insight::NameOfStreamView(saved.stream->view)));
   }
   if (there == nullptr) return;
-  if (insight::Table copy = *there; MarkIndexesFollow(&copy, false)) return;
+  if (insight::Table copy = *there; TakeIndexesFollowTag(&copy)) return;
   for (const insight::TableIndex& index : saved.indexes) {
     const insight::TableIndex* const found = there->FindIndex(index.name);
     if (found != nullptr && found->keys == index.keys && found->projection == index.projection &&

@@ -260,7 +260,7 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
   } else if (in_order && goes->id != subject.node.id() && !subject.node.Reachable(goes->id)) {
     warnings->push_back(
         fmt::format("{} cannot be reached, and the change ends only when it has handed over its "
-                    "data: start it again, or pass --force if it is permanently lost.",
+                    "data: start it again, or use eddyctl with --force if it is permanently lost.",
                     goes->name));
   }
 }

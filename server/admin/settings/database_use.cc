@@ -15,8 +15,11 @@
 namespace eddy::server {
 
 bool NeedsDatabaseUse(const wire::AdminRequest& request) {
-  if (request.call != "settings.change") return false;
+  if (request.call != "settings.change" && request.call != "buckets.plan") return false;
   const AdminAnswer arguments = AdminArgumentsOf(request);
+  if (arguments && arguments->contains("properties")) {
+    return arguments->value("bucket", nlohmann::ordered_json()) == "redis";
+  }
   if (!arguments || !arguments->contains("changes")) return false;
   const nlohmann::ordered_json& changes = arguments->at("changes");
   return std::any_of(changes.begin(), changes.end(), [](const nlohmann::ordered_json& change) {

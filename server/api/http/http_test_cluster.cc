@@ -37,7 +37,7 @@ HttpReply ConsolePreflight() {
   return {.status = 204,
           .type = {},
           .body = {},
-          .headers = {{"Access-Control-Allow-Methods", "GET, POST, PUT"},
+          .headers = {{"Access-Control-Allow-Methods", "GET, POST, PUT, DELETE"},
                       {"Access-Control-Allow-Headers",
                        "Authorization, Content-Type, X-Eddy-Context, X-Eddy-Page"},
                       {"Access-Control-Max-Age", "600"}}};

@@ -162,8 +162,8 @@ void ExamineMissedRemovals(Diagnosis* diagnosis) {
                         stopped, claimant, ahead.size() == 1 ? "claims" : "claim"),
       {"keep all data directories. If the copy is on {}, as after a recovery drill, stop it, and "
        "the others serve again. Otherwise start {} on newer directories, or stop all nodes and "
-       "restore all their directories into a new cluster with 'eddyctl backup restore'",
-       claimant, Listed(behind)});
+       "restore all their directories into a new cluster (see '{}')",
+       claimant, Listed(behind), Command("eddyctl help backup restore")});
 }
 
 }  // namespace

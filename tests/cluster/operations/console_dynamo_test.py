@@ -2,22 +2,17 @@
 With EDDY_PICTURES=FOLDER there is a picture of each step afterwards."""
 
 import http.client
-import json
 import os
 import unittest
 
-from browser import Page, find_chromium
+from browser import find_chromium
+from console import Console, origin
 from harness import HTTP, OK, Cluster, wait_until
 
-PICTURES = os.environ.get("EDDY_PICTURES")
 FAULTS = ("--enable-fault-injection",)
 # Anti-entropy would otherwise repair a stale replica before the read that is to repair it.
 NO_ANTI_ENTROPY = {"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}
 MARKUP = "<img src=x onerror='document.title=1'>"
-
-
-def origin(node):
-    return f"http://{node.address}:{HTTP}"
 
 
 def exchange(node, method, path, headers, body=None):
@@ -31,41 +26,11 @@ def exchange(node, method, path, headers, body=None):
         connection.close()
 
 
-class Console(Page):
-    def __init__(self, cluster, **how):
-        super().__init__(**how)
-        self.open(origin(cluster.nodes[0]))
-        self.wait(f"document.querySelectorAll('.matrix tbody tr').length === {len(cluster.nodes)}", "the links")
-
-    def shows(self, selector, text):
-        self.wait(f"document.querySelector({json.dumps(selector)})?.innerText.includes({json.dumps(text)})")
-
-    def texts(self, selector):
-        return self.run(f"[...document.querySelectorAll({json.dumps(selector)})].map((each) => each.textContent)")
-
-    def submit(self, form, **fields):
-        self.run(f"""for (const [name, value] of Object.entries({json.dumps(fields)})) {{
-            $('{form}').elements[name][typeof value === 'boolean' ? 'checked' : 'value'] = value;
-        }}
-        $('{form}').requestSubmit()""")
-        self.wait("!$('found').hasAttribute('aria-busy')")
-
-    def press_enter(self):
-        for kind in ("keyDown", "keyUp"):
-            self.send("Input.dispatchKeyEvent", type=kind, key="Enter", windowsVirtualKeyCode=13, text="\r")
-
-    def snapshot(self, name, section):
-        """Also checks that nothing is wider than the window."""
-        assert self.run("document.documentElement.scrollWidth <= document.documentElement.clientWidth"), name
-        if not PICTURES:
-            return
-        self.picture(os.path.join(PICTURES, name + ".png"), element=section)
-
-
 @unittest.skipUnless(find_chromium(), "there is no Chromium: ./dev setup installs it")
 class ConsoleTest(unittest.TestCase):
     def open(self, cluster, **how):
-        page = self.enterContext(Console(cluster, **how))
+        page = self.enterContext(Console(origin(cluster.nodes[0]), **how))
+        page.wait(f"document.querySelectorAll('.matrix tbody tr').length === {len(cluster.nodes)}", "the links")
         self.addCleanup(lambda: self.assertEqual(page.complaints(), []))
         return page
 
@@ -77,11 +42,18 @@ class ConsoleTest(unittest.TestCase):
         story = []
         for step in range(1, 8):
             page.press_enter()
-            page.wait(f"!cart.busy && (cart.done === {step} || cart.error)", f"step {step}", seconds=120)
+            page.wait(f"!cartAction.busy && (cart.done === {step} || cartAction.error)", f"step {step}", seconds=120)
             self.assertEqual(page.text("#cart-error"), "")
             story.append(page.text("#cart-story"))
             page.snapshot(f"{name}-{step}", "#cart")
             read = ("get", page.run("cart.key"), "--bucket", "playground", "--all", "-r", "3")
+            if step == 3:
+                page.reload()
+                page.shows("#cart-story", "Alice reads")
+                page.wait("!$('cart-stop').hidden", "the way out of the partition")
+                page.run("$('cart-next').focus()")
+                page.submit("find", bucket="playground", key=page.run("cart.key"))
+                self.assertNotIn("the only version", page.texts("#found .relation"))
             if step == 4:
                 page.shows("#cart-state", "hint for")
                 page.wait("document.querySelectorAll('#cart-state .hint').length >= 2", "hints in both directions")
@@ -100,6 +72,10 @@ class ConsoleTest(unittest.TestCase):
         self.assertEqual(page.texts("#cart-story .relation"), ["the only version"])
         page.wait("sum(repairs.samples.map((each) => each.delivered)) > 0", "delivered hints in the chart")
         page.snapshot(f"{name}-repair", "#repair")
+        page.reload()
+        page.shows("#cart-story", "The merged cart")
+        page.wait("seen.events && reportedEvents(seen.events.events).every((line) => !line.text.includes(' lost contact with n'))",
+                  "a recovery for each failure")
         return story
 
     def test_the_cart_takes_writes_on_both_sides_of_five_nodes(self):
@@ -161,6 +137,27 @@ class ConsoleTest(unittest.TestCase):
         page.run("$('cut').relay.checked = true; document.querySelector('#network .wire').dispatchEvent(new Event('click'))")
         wait_until(lambda: n1.ctl("get", "any", "-r", "3", "--direct") and "via n3" in page.text(".matrix"), "the relay", every=0.25)
         page.snapshot("link-relayed", "#gossip")
+        page.run("toggleLink(linkBetween('n1', 'n2'))")
+        page.wait("['healing', 'up'].includes(linkBetween('n1', 'n2').state)", "the healed link")
+        page.snapshot("link-healed", "#gossip")
+
+    def test_the_story_ends_if_somebody_heals_its_partition(self):
+        cluster = self.enterContext(Cluster(3, FAULTS))
+        page = self.open(cluster)
+        page.wait("!$('cart').hidden && allLinks().every((link) => link.state === 'up')")
+        for step in (1, 2):
+            page.click("#cart-next")
+            page.wait(f"!cartAction.busy && cart.done === {step}", f"step {step}", seconds=120)
+        page.click("#heal")
+        page.shows("#cart-story", "The partition has ended early")
+        self.assertEqual(page.text("#cart-next"), "Start again")
+        page.snapshot("cart-spoiled", "#cart")
+
+        cluster.nodes[2].kill()
+        page.wait("!isRunning('n3')", "the page to miss n3")
+        page.submit("find", key="cart")
+        page.submit("write", value="pears", via="n3")
+        page.shows("#found .journey", "n3 is not responding")
 
     def test_siblings_are_merged_and_no_link_is_cut_without_fault_injection(self):
         cluster = self.enterContext(Cluster(4))

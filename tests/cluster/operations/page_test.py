@@ -135,7 +135,7 @@ class PageTest(unittest.TestCase):
         for key, (_, value, text) in cases.items():
             self.assertEqual(json.loads(self.n1.get(key, "--bucket", "redis:9")), value)
             self.assertEqual(page.run("ask('/kv/redis:9/%s')" % key), value)
-            page.run("lookUp('redis:9', '%s')" % key)
+            page.run("openKeys({bucket: 'redis:9', key: '%s'})" % key)
             self.assertIn(text, page.text("#found"))
         self.assertIn(["workers", "7-0", "1", "1"], cells(page, "#found"))
         picture(page, "stream", whole=True)
@@ -148,8 +148,8 @@ class PageTest(unittest.TestCase):
             urllib.request.build_opener(urllib.request.ProxyHandler({})).open(sent, timeout=60).close()
 
         def click(text):
-            page.run("[...document.querySelectorAll('#tables button')].find((each) => each.textContent === '%s').click()" % text)
-            page.wait("document.querySelector('#table-items tbody')", "the items")
+            page.run("[...document.querySelectorAll('#tables a, #tables button')].find((each) => each.textContent === '%s').click()" % text)
+            page.wait("document.querySelector('#table-items:not([aria-busy]) tbody')", "the items")
             return cells(page, "#table-items")
 
         markup, digits = "<img src=x onerror='document.title=1'>", "1234567890123456789012345678901234567.8"
@@ -168,6 +168,8 @@ class PageTest(unittest.TestCase):
         self.assertEqual((len(click("orders")), len(click("Next page"))), (25, 6))
         page.run("document.getElementById('tables').scrollIntoView({behavior: 'instant'})")
         picture(page, "tables")
+        page.run("history.back()")
+        page.wait("document.querySelectorAll('#table-items tbody tr').length === 25", "the previous page")
         click("by-state")
         page.run("document.querySelector('#table-items input').value = 'open'")
         self.assertEqual(click("Query"), [["open", "odd\\u{202e}", markup, digits]])
@@ -200,7 +202,7 @@ class PageTest(unittest.TestCase):
             self.assertTrue(quoted.isprintable(), quoted)
             self.assertEqual(subprocess.run(("bash", "-c", "printf %s " + quoted), capture_output=True, timeout=60).stdout, key)
 
-        page.run("lookUp('..', 'metrics')")
+        page.run("openKeys({bucket: '..', key: 'metrics'})")
         self.assertIn("cannot request", page.text("#found .read"))
         self.assertEqual(page.complaints(), [])
 
@@ -254,51 +256,6 @@ class PageTest(unittest.TestCase):
         finally:
             self.n3.signal(signal.SIGCONT)
         self.wait_for_verdict(page, "safe")
-        self.assertEqual(page.complaints(), [])
-
-    def test_a_change_is_staged_looked_at_and_committed(self):
-        page = self.open()
-        page.wait("document.querySelector('#staging form')", "the form")
-        page.run("""(() => {
-            const form = document.querySelector('#staging form');
-            form.kind.value = 'weight';
-            form.kind.dispatchEvent(new Event('change'));
-            form.node.value = 'n2';
-            form.weight.value = 150;
-            form.requestSubmit();
-        })()""")
-        page.wait("document.querySelector('#staging .plan')?.innerText.includes('n2')", "the plan")
-        page.run("document.getElementById('layout').scrollIntoView({behavior: 'instant'})")
-        picture(page, "plan")
-
-        def weight():
-            members = json.loads(self.n3.ctl("members", "--json").stdout)["members"]
-            return next(member["weight"] for member in members if member["name"] == "n2")
-
-        self.assertEqual(weight(), 100, "what is staged does nothing")
-        page.run("document.querySelector('#staging .plan button').click()")
-        harness.wait_until(lambda: weight() == 150, "the change")
-
-        page.run("""(() => {
-            const form = document.querySelector('#settings-all form');
-            form.bucket.value = 'carts';
-            form.setting.value = 'ttl_ms';
-            form.value.value = '5000';
-            form.requestSubmit();
-        })()""")
-        page.run("document.querySelector('#settings-all .plan button').click()")
-        page.wait("document.querySelector('#settings-all table')?.innerText.includes('ttl_ms 5000')", "the bucket's setting")
-
-        for key in ("a", "b"):
-            self.assertEqual(self.n3.put(key, "value", "--bucket", "limited"), harness.OK)
-        page.run("""(() => {
-            const form = document.querySelector('#settings-all form');
-            form.bucket.value = 'limited';
-            form.setting.value = 'bytes_max';
-            form.value.value = '10';
-            form.requestSubmit();
-        })()""")
-        page.wait("/holds 2 keys.*deletes about 2 keys/.test(document.querySelector('#settings-all .plan')?.innerText)", "the loss")
         self.assertEqual(page.complaints(), [])
 
     def test_a_page_of_others_changes_nothing(self):

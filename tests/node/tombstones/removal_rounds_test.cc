@@ -44,7 +44,7 @@ class RemovalRoundsTest : public ::testing::Test {
   void Write(uint64_t peer, std::string_view key) {
     bench_.Receive(Bench::Peer(peer),
                    wire::WriteRequest{.op = 7,
-                                      .key = RecordKeyOf(key),
+                                      .key = RecordKeyOf(std::string(key)),
                                       .record = storage::EncodeRecord(RecordOf(6, 1, "value")),
                                       .budget = std::chrono::seconds(1)});
     bench_.Sync();

@@ -1,12 +1,13 @@
 #include "tools/ctl/cluster/free_space.h"
 
 #include <cstddef>
+#include <optional>
+#include <utility>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/text/figures.h"
 #include "ring/machine.h"
+#include "server/insight/layout_estimates.h"
 #include "server/insight/verdict/health.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/each_member.h"
@@ -36,15 +37,11 @@ SpaceShortage FindSpaceShortage(const GlobalOptions& global, const wire::NodeSta
   SpaceShortage shortage;
   for (size_t i = 0; i < asked.size(); ++i) {
     const std::string& name = asked[i].name;
-    const uint64_t bytes = by_machine.at(name);
-    if (insight::IsOutOfSpace({.member = {}, .status = statuses[i]})) {
-      shortage.full.push_back(name);
-      shortage.warnings.push_back(
-          fmt::format("{} has to receive data, and its disk is full.", name));
-    } else if (free_bytes[i] && bytes > *free_bytes[i] / 2) {
-      shortage.warnings.push_back(fmt::format(
-          "{} receives about {}, and has only {} free for that, its reserve and compactions.", name,
-          FormatBytes(bytes), FormatBytes(*free_bytes[i])));
+    const bool is_full = insight::IsOutOfSpace({.member = {}, .status = statuses[i]});
+    if (is_full) shortage.full.push_back(name);
+    const auto free = free_bytes[i] ? std::optional(*free_bytes[i]) : std::nullopt;
+    if (auto warning = insight::SayShortage(name, by_machine.at(name), is_full, free)) {
+      shortage.warnings.push_back(*std::move(warning));
     }
   }
   return shortage;

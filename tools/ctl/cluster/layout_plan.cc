@@ -16,6 +16,7 @@
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "base/text/text.h"
+#include "server/insight/layout_estimates.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/free_space.h"
 #include "tools/ctl/cluster/member_calls.h"
@@ -81,64 +82,18 @@ void FoldDatabasesIntoMoves(Json* plan) {
 }
 
 void WarnOfFullDisks(const GlobalOptions& global, const wire::NodeStatus& status, Json* plan) {
-  std::map<std::string, uint64_t> received;
-  for (const Json& move : plan->at("moves")) {
-    const Json& bytes = move.at("bytes");
-    received[move.at("to").get<std::string>()] += bytes.is_number() ? bytes.get<uint64_t>() : 0;
-  }
-  const SpaceShortage shortage = FindSpaceShortage(global, status, received);
+  const SpaceShortage shortage = FindSpaceShortage(global, status, insight::BytesReceivedIn(*plan));
   for (const std::string& warning : shortage.warnings) plan->at("warnings").push_back(warning);
   if (!shortage.full.empty()) (*plan)["full_nodes"] = shortage.full;
 }
 
 void WarnOfShorterRecovery(const GlobalOptions& global, const wire::NodeStatus& status,
                            Json* plan) {
-  std::vector<std::string> leaving;
-  for (const Json& member : plan->at("members")) {
-    if (member.at("change") == "leaves" || member.at("change") == "removed") {
-      leaving.push_back(member.at("name").get<std::string>());
-    }
-  }
+  const std::vector<std::string> leaving = insight::LeavingIn(*plan);
   if (leaving.empty()) return;
   const auto recovery = AskRecovery(global, status, leaving);
   if (!recovery || !recovery->value("leaving_shortens", false)) return;
-  plan->at("warnings")
-      .push_back(fmt::format("This shortens the window of point-in-time recovery, because the "
-                             "history on {} does not move. "
-                             "Make a backup first, which keeps the present window.",
-                             Listed(leaving)));
-}
-
-// The plan as the node gives it, with what follows from it: shares in percent, and bytes where they
-// are known.
-Json WithEstimates(Json plan, std::optional<uint64_t> bytes_of_replica) {
-  for (const char* when : {"before", "after"}) {
-    const std::string replicas = fmt::format("replicas_{}", when);
-    uint64_t whole = 0;
-    for (const Json& member : plan.at("members")) whole += member.at(replicas).get<uint64_t>();
-    for (Json& member : plan.at("members")) {
-      const uint64_t permille =
-          whole == 0 ? 0 : (member.at(replicas).get<uint64_t>() * 1000 + whole / 2) / whole;
-      member[fmt::format("percent_{}", when)] = static_cast<double>(permille) / 10;
-    }
-  }
-  uint64_t most = 0;  // that one node receives
-  std::optional<uint64_t> wan_bytes;
-  std::map<std::string, uint64_t> received;
-  for (Json& move : plan.at("moves")) {
-    move["bytes"] = nullptr;
-    if (!bytes_of_replica) continue;
-    const uint64_t bytes = move.at("partitions").get<uint64_t>() * *bytes_of_replica +
-                           move.value("database_bytes", uint64_t{0});
-    move["bytes"] = bytes;
-    if (move.contains("wan")) wan_bytes = wan_bytes.value_or(0) + bytes;
-    most = std::max(most, received[move.at("to").get<std::string>()] += bytes);
-  }
-  if (wan_bytes) plan["wan_bytes"] = *wan_bytes;
-  plan["seconds_least"] = nullptr;
-  const uint64_t rate = plan.at("bytes_per_second").get<uint64_t>();
-  if (bytes_of_replica && rate > 0) plan["seconds_least"] = (most + rate - 1) / rate;
-  return plan;
+  plan->at("warnings").push_back(insight::SayShorterRecovery(leaving));
 }
 
 void PrintPlan(const Output& output, const Json& plan) {
@@ -168,23 +123,10 @@ void PrintPlan(const Output& output, const Json& plan) {
                     fmt::format("{}", move.at("partitions").get<uint64_t>()),
                     bytes.is_number() ? FormatBytes(bytes.get<uint64_t>()) : "-"});
   }
-  if (rows.size() == 1) {
-    const auto counts = plan.value("moving_n", std::vector<unsigned>());
-    output.Line(counts.empty() ? "No data moves."
-                               : fmt::format("Only buckets with n = {} move data.",
-                                             fmt::join(counts, " or ")));
-  } else {
+  if (rows.size() > 1) {
     for (const std::string& line : FormatTable(rows)) output.Line(line);
-    const Json& seconds = plan.at("seconds_least");
-    if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
-      output.Line(
-          fmt::format("This takes at least {}, at {} a second per node (bytes_per_second), and "
-                      "longer if it is throttled to protect clients.",
-                      FormatSeconds(seconds.get<uint64_t>()),
-                      FormatBytes(plan.at("bytes_per_second").get<uint64_t>())));
-    }
   }
-  if (plan.contains("wan_bytes")) output.Line(SayWanTransfer(plan.at("wan_bytes").get<uint64_t>()));
+  for (const std::string& line : insight::SayMoves(plan)) output.Line(line);
   PrintVerdict(output, plan);
   for (const Json& warning : plan.at("warnings")) {
     output.Line("Warning: " + warning.get<std::string>());
@@ -255,7 +197,7 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
     if (!confirmed) WarnOfLostKeys(global, status, &*plan);
     const auto bytes_of_replica = BytesOfReplica(global, status, &*plan);
     FoldDatabasesIntoMoves(&*plan);
-    Json estimated = WithEstimates(*std::move(plan), bytes_of_replica);
+    Json estimated = insight::WithEstimates(*std::move(plan), bytes_of_replica);
     WarnOfFullDisks(global, status, &estimated);
     WarnOfShorterRecovery(global, status, &estimated);
     return estimated;
@@ -275,9 +217,7 @@ void PrintVerdict(const Output& output, const Json& plan) {
 
 void WarnOfMissingMajority(const Output& output, const Json& plan) {
   if (!plan.contains("lacks_majority")) return;
-  output.Aside(
-      "Warning: nothing changes until a majority of the members can be reached. Start them; "
-      "'eddyctl doctor' says what to do if they are permanently lost.");
+  output.Aside(fmt::format("Warning: {}", insight::kLacksMajority));
 }
 
 Status CheckCanFinish(const Json& plan) {
@@ -298,14 +238,6 @@ void ShowPlan(const Output& output, const Json& plan, bool is_answer) {
   } else if (is_answer || !output.quiet()) {
     PrintPlan(output, plan);
   }
-}
-
-std::string SayWanTransfer(uint64_t bytes) {
-  constexpr uint64_t kGigabitBytes = 125'000'000;
-  const auto seconds = [&](uint64_t rate) { return FormatSeconds((bytes + rate - 1) / rate); };
-  return fmt::format(
-      "About {} of this crosses between regions: {} at 1 Gbit/s, or {} at 100 Mbit/s.",
-      FormatBytes(bytes), seconds(kGigabitBytes), seconds(kGigabitBytes / 10));
 }
 
 }  // namespace eddy::tools

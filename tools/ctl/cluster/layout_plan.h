@@ -30,7 +30,4 @@ void WarnOfMissingMajority(const Output& output, const nlohmann::ordered_json& p
 // `is_answer`: the plan is the command's result, so --json and --quiet print it too.
 void ShowPlan(const Output& output, const nlohmann::ordered_json& plan, bool is_answer);
 
-// A sentence with the time that this many bytes take on common links.
-std::string SayWanTransfer(uint64_t bytes);
-
 }  // namespace eddy::tools

@@ -12,6 +12,7 @@
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "ring/token.h"
+#include "server/insight/layout_estimates.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/free_space.h"
 #include "tools/ctl/cluster/layout_plan.h"
@@ -179,7 +180,7 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
     } else {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
     }
-    if (wan_bytes > 0) output.Line(SayWanTransfer(wan_bytes));
+    if (wan_bytes > 0) output.Line(insight::SayWanTransfer(wan_bytes));
   }
   if (empty_databases > 0)
     output.Line(fmt::format("Empty databases that change too: {}.", empty_databases));

@@ -15,8 +15,6 @@
 
 #include "base/database_properties.h"
 #include "base/ordered_bucket.h"
-#include "base/text/figures.h"
-#include "ring/region.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/compact_command.h"
 #include "tools/ctl/cluster/member_calls.h"
@@ -49,19 +47,6 @@ ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t v
   return ExitCode::kOk;
 }
 
-// Whether some bucket loses point_in_time, its own or an inherited one. A bucket without keys
-// counts too, because they may have been deleted by mistake.
-bool EndsSomeHistory(const BucketChange& change) {
-  const BucketSettings before(change.before);
-  const BucketSettings after(change.after);
-  const auto ends = [&](const auto& entry) {
-    const std::string& bucket = entry.first;
-    return before.TextOf(bucket, "point_in_time") == "true" &&
-           after.TextOf(bucket, "point_in_time") != "true";
-  };
-  return std::ranges::any_of(change.after, ends);
-}
-
 // Empty: it could be any, because others inherit from the defaults and from the bucket redis.
 std::set<std::string> BucketsAffectedBy(const Json& changes) {
   const std::string prefix = SettingOf("");
@@ -78,43 +63,23 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
                                              const std::vector<std::string>& unused) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  BucketChange change{.before = BucketsAfter(settings), .after = BucketsAfter(settings, changes)};
+  const BucketSettings::Own before = BucketsAfter(settings);
+  insight::BucketChange change = ChangeBetween(before, BucketsAfter(settings, changes));
   if (status->regions.size() > 1) {
     const auto plan = AskJson(
         global, AddressOfSelf(*status), "settings.change",
         {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
     if (!plan) return std::unexpected(plan.error());
-    change.regions = plan->value("regions", RegionChanges());
+    change.regions = plan->value("regions", insight::RegionChanges());
   }
   std::vector<std::string> losses;
   if (MayLoseData(change)) {
     const auto usage =
-        EstimateUsageOf(global, *status, BucketSettings(change.before), BucketsAffectedBy(changes));
+        EstimateUsageOf(global, *status, BucketSettings(before), BucketsAffectedBy(changes));
     losses = usage ? LossesOf(change, *usage) : std::vector{SayUncounted(usage.error())};
   }
-  if (EndsSomeHistory(change)) {
-    losses.emplace_back("After the next write, new backups cannot be restored to an earlier time.");
-  }
+  if (auto ended = SayEndOfHistory(change)) losses.push_back(*std::move(ended));
   return losses;
-}
-
-// Properties that delete no stored key, but do delete the keys that are written from now on.
-void NoteLaterLosses(const Output& output, const Json& before, const Json& after) {
-  constexpr uint64_t kSmallLimitBytes = uint64_t{1} << 20;
-  const auto new_number = [&](const char* key) {
-    const Json value = after.value(key, Json());
-    const bool is_new = value.is_number_unsigned() && value != before.value(key, Json());
-    return is_new ? value.get<uint64_t>() : 0;
-  };
-  if (const uint64_t limit = new_number("bytes_max"); limit > 0 && limit < kSmallLimitBytes) {
-    output.Note(
-        fmt::format("bytes_max has no unit, so keys are evicted above {}.", FormatBytes(limit)));
-  }
-  if (const uint64_t ttl_ms = new_number("ttl_ms"); ttl_ms > 0) {
-    output.Note(fmt::format("Values that are written from now on expire after {}.",
-                            ttl_ms < 10'000 ? fmt::format("{} ms", FormatCount(ttl_ms))
-                                            : FormatSeconds(ttl_ms / 1000)));
-  }
 }
 
 // The regions that stop storing some bucket of the plan.
@@ -157,11 +122,7 @@ ExitCode FinishMove(const GlobalOptions& global, const Json& values,
         fmt::format("Removing the data from the files of {}.", fmt::join(regions_left, " and ")));
     return PurgeRegions(global, regions_left);
   });
-  if (!has_purged) {
-    global.output.Note(
-        "When the data has moved, remove it from the old files: 'eddyctl compact --purge "
-        "--keep-history'.");
-  }
+  if (!has_purged) global.output.Note(std::string(insight::kPurgeAfterMove));
   return code;
 }
 
@@ -216,6 +177,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   std::vector<std::string> notes = *std::move(preview);
   for (std::string& lost : SayLostLogs(settings, values)) notes.push_back(std::move(lost));
   const Json& properties = values.at(setting);
+  const std::vector<std::string> later_losses = insight::SayLaterLosses(seen.value, properties);
   std::vector<std::string> losses;
   if (options.plan || !options.yes) {
     auto counted = CountLosses(global, settings, values, unused);
@@ -244,9 +206,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     // Deleted keys leave their names, so only a new bucket without keys needs no purge.
     if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
     if (!regions_left.empty() && AnyKeepsHistory(settings)) {
-      losses.emplace_back(
-          "A bucket that leaves a region loses its point_in_time history, if it has one: keep that "
-          "with 'eddyctl backup create'.");
+      losses.emplace_back(insight::kHistoryStaysInRegion);
     }
     if (options.plan && output.json()) {
       if (!losses.empty()) (*plan)["losses"] = losses;
@@ -262,7 +222,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
       if (!output.json()) output.Line(loss);
     }
     for (const std::string& note : notes) output.Aside(note);
-    NoteLaterLosses(output, seen.value, properties);
+    for (const std::string& note : later_losses) output.Note(note);
     return ExitCode::kOk;
   }
   const bool moves_keys = moves && (has_keys || !losses.empty());
@@ -275,7 +235,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   });
   if (!version) return output.Fail(version.error());
   for (const std::string& note : notes) output.Aside(note);
-  NoteLaterLosses(output, seen.value, properties);
+  for (const std::string& note : later_losses) output.Note(note);
   const std::string unnamed =
       options.all ? "all buckets, databases and tables" : "all other buckets";
   const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;

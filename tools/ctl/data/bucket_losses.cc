@@ -1,108 +1,25 @@
 #include "tools/ctl/data/bucket_losses.h"
 
-#include <algorithm>
-#include <cmath>
-
-#include <fmt/format.h>
-
-#include "base/database_properties.h"
-#include "base/text/figures.h"
-#include "base/text/size_text.h"
+#include <utility>
 
 namespace eddy::tools {
 
-namespace {
-
-// Which keys a limit may evict.
-enum class EvictionReach : uint8_t { kNoKeys, kExpiringKeys, kAllKeys };
-EvictionReach EvictionReachOf(const BucketSettings& settings, const std::string& bucket) {
-  const std::string policy = settings.TextOf(bucket, "eviction");
-  if (policy == "noeviction") return EvictionReach::kNoKeys;
-  return policy.starts_with("volatile") ? EvictionReach::kExpiringKeys : EvictionReach::kAllKeys;
-}
-
-uint64_t SizeLimitOf(const BucketSettings& settings, const std::string& bucket) {
-  return ParseTypedSize(settings.TextOf(bucket, "bytes_max")).value_or(0);
-}
-
-// The losses of one bucket that has keys.
-class BucketLosses {
- public:
-  BucketLosses(const BucketChange& change, std::vector<std::string>* losses)
-      : before_(change.before), after_(change.after), regions_(change.regions), losses_(*losses) {}
-
-  void Add(const std::string& bucket, const BucketUsage& usage) {
-    AddEviction(bucket, usage);
-    if (usage.siblings > 0 && !before_.LastWriterWins(bucket) && after_.LastWriterWins(bucket)) {
-      losses_.push_back(fmt::format(
-          "Bucket {} holds {}, {} of them with siblings: conflict=lww discards all but the latest "
-          "value of each.",
-          Quoted(bucket), SayKeys(usage.keys, usage.bytes), FormatCount(usage.siblings)));
-    }
-    if (after_.NumberOf(bucket, "n") < before_.NumberOf(bucket, "n")) {
-      losses_.push_back(fmt::format("Bucket {} holds {}: n={} deletes some of their {} replicas.",
-                                    Quoted(bucket), SayKeys(usage.keys, usage.bytes),
-                                    after_.NumberOf(bucket, "n"), before_.NumberOf(bucket, "n")));
-    }
-    const auto changed = regions_.find(regions_.contains(bucket) ? bucket : std::string());
-    if (changed == regions_.end()) return;
-    for (const auto& [region, begins] : changed->second) {
-      losses_.push_back(fmt::format("Bucket {} holds {}: they are {} region {}{}.", Quoted(bucket),
-                                    SayKeys(usage.keys, usage.bytes),
-                                    begins ? "copied to" : "deleted from", region,
-                                    begins ? ", which may not store them now" : ""));
-    }
+insight::BucketChange ChangeBetween(const BucketSettings::Own& before,
+                                    const BucketSettings::Own& after,
+                                    insight::RegionChanges regions) {
+  const auto text_of = [](const BucketSettings::Own& own) {
+    return [settings = BucketSettings(own)](const std::string& bucket, std::string_view name) {
+      return settings.TextOf(bucket, name);
+    };
+  };
+  insight::BucketChange change{.before = text_of(before),
+                               .after = text_of(after),
+                               .buckets = {},
+                               .regions = std::move(regions)};
+  for (const auto* own : {&before, &after}) {
+    for (const auto& [bucket, properties] : *own) change.buckets.insert(bucket);
   }
-
- private:
-  void AddEviction(const std::string& bucket, const BucketUsage& usage) {
-    const uint64_t was = SizeLimitOf(before_, bucket);
-    const uint64_t limit = SizeLimitOf(after_, bucket);
-    if (limit == 0 || EvictionReachOf(after_, bucket) == EvictionReach::kNoKeys) return;
-    const bool reaches_further =
-        was != 0 && EvictionReachOf(after_, bucket) > EvictionReachOf(before_, bucket);
-    if (usage.stored_bytes <= limit || (was != 0 && limit >= was && !reaches_further)) return;
-    const uint64_t excess = usage.stored_bytes - limit;
-    const double share = static_cast<double>(excess) / static_cast<double>(usage.stored_bytes);
-    const auto keys = static_cast<uint64_t>(std::ceil(share * static_cast<double>(usage.keys)));
-    losses_.push_back(fmt::format("Bucket {} holds {}: a limit of {} deletes about {} at once.",
-                                  Quoted(bucket), SayKeys(usage.keys, usage.stored_bytes),
-                                  FormatBytes(limit), SayKeys(keys, excess)));
-  }
-
-  const BucketSettings before_;
-  const BucketSettings after_;
-  const RegionChanges& regions_;
-  std::vector<std::string>& losses_;
-};
-
-}  // namespace
-
-std::string SayKeys(uint64_t keys, uint64_t bytes) {
-  return fmt::format("{} key{} ({})", FormatCount(keys), keys == 1 ? "" : "s", FormatBytes(bytes));
-}
-
-std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucket& usage) {
-  std::vector<std::string> losses;
-  BucketLosses finder(change, &losses);
-  for (const auto& [bucket, held] : usage) {
-    if (held.keys > 0) finder.Add(bucket, held);
-  }
-  return losses;
-}
-
-bool MayLoseData(const BucketChange& change) {
-  constexpr BucketUsage kWorst{.keys = 1, .bytes = 1, .stored_bytes = UINT64_MAX, .siblings = 1};
-  UsageByBucket usage = {{"", kWorst}, {"redis", kWorst}};
-  for (const auto* buckets : {&change.before, &change.after}) {
-    for (const auto& [bucket, properties] : *buckets) usage.emplace(bucket, kWorst);
-  }
-  for (const auto& [bucket, regions] : change.regions) usage.emplace(bucket, kWorst);
-  return !LossesOf(change, usage).empty();
-}
-
-std::string SayUncounted(const Error& error) {
-  return fmt::format("This may delete keys, which could not be counted: {}.", error.text);
+  return change;
 }
 
 }  // namespace eddy::tools

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "server/insight/settings/typed_properties.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/ctl/command.h"
 
@@ -22,8 +23,7 @@ inline std::string SettingOf(const std::string& bucket) { return "bucket/" + buc
 BucketSettings::Own BucketsAfter(const nlohmann::ordered_json& settings,
                                  const nlohmann::ordered_json& changes = {});
 
-// Replaces `one`, `quorum` and `all` in the new properties `(*changes)[setting]` by numbers, which
-// are all that a bucket stores. Returns a note for each number that depends on the bucket's n.
+// insight::ReplaceQuorumNames for the new properties `(*changes)[setting]`.
 std::vector<std::string> ReplaceQuorumNames(const nlohmann::ordered_json& settings,
                                             const std::string& setting,
                                             nlohmann::ordered_json* changes);
@@ -31,10 +31,7 @@ std::vector<std::string> ReplaceQuorumNames(const nlohmann::ordered_json& settin
 // For example "n=5 conflict=lww".
 std::string InWords(const nlohmann::ordered_json& properties);
 
-// KEY=VALUE sets a property. KEY= removes it, so that the default holds again. The nodes check the
-// values.
-Result<nlohmann::ordered_json> WithProperties(nlohmann::ordered_json properties,
-                                              const std::vector<std::string>& words);
+using insight::WithProperties;
 
 // The nodes never see the name of a property that is only removed, so they cannot refuse a typo.
 Status CheckRemovedProperties(const GlobalOptions& global, const nlohmann::ordered_json& properties,

@@ -1,6 +1,5 @@
 #include "tools/ctl/data/bucket_usage.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -59,32 +58,6 @@ std::optional<UsageByBucket> CountAtMember(const GlobalOptions& global,
     }
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
-  }
-}
-
-// Raises `*usage` to what these members of a region, which has `members` in all, say of one copy.
-void AddRegionUsage(const std::vector<UsageByBucket>& counted, const std::string& region,
-                    size_t members, const BucketSettings& buckets, UsageByBucket* usage) {
-  for (const auto figure : {&BucketUsage::keys, &BucketUsage::bytes, &BucketUsage::stored_bytes,
-                            &BucketUsage::siblings}) {
-    std::map<std::string, uint64_t> sums;
-    for (const UsageByBucket& member : counted) {
-      for (const auto& [bucket, held] : member) {
-        sums[bucket] += held.*figure;
-        // One member has all of a colocated database, however far the others are behind.
-        uint64_t& estimate = (*usage)[bucket].*figure;
-        estimate = std::max(estimate, held.*figure);
-      }
-    }
-    for (const auto& [bucket, sum] : sums) {
-      uint64_t n = buckets.NumberOf(bucket, "n");
-      for (const auto& share : buckets.RegionsOf(bucket)) {
-        if (share.region == region) n = share.n;
-      }
-      const uint64_t copies = std::clamp<uint64_t>(n, 1, members);
-      uint64_t& estimate = (*usage)[bucket].*figure;
-      estimate = std::max(estimate, sum * members / (counted.size() * copies));
-    }
   }
 }
 
@@ -160,7 +133,13 @@ Result<UsageByBucket> EstimateUsageOf(const GlobalOptions& global, const wire::N
       if (held) counted.push_back(*std::move(held));
     }
     any_counted = any_counted || !counted.empty();
-    AddRegionUsage(counted, region, members, buckets, &usage);
+    const auto replicas_of = [&, &name = region](const std::string& bucket) {
+      for (const auto& share : buckets.RegionsOf(bucket)) {
+        if (share.region == name) return share.n;
+      }
+      return buckets.NumberOf(bucket, "n");
+    };
+    insight::AddRegionUsage(counted, members, replicas_of, &usage);
   }
   progress.Hide();
   if (!any_counted) return CountUsage(global);

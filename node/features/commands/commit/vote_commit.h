@@ -18,7 +18,6 @@ class VoteCommit final : public QuorumCommit {
   VoteCommit(const Services& services, const CommitParts& parts)
       : QuorumCommit(services, parts), voted_(services, &parts.chunks, &parts.writer) {}
 
-
   size_t CountForRun(const OpenedKey& opened,
                      std::span<const EditQueue::Edit> edits) const override;
   void Admit(OpContext& context, Run& run) override;

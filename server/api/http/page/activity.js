@@ -6,14 +6,14 @@ const kActivityRowsMax = 10;
 function sampledKey(entry) {
   const [bucket, key] = [bytesIn(entry, 'bucket'), bytesIn(entry, 'key')];
   if (key === '') return '–';
-  if (entry.table) return h('code', {}, entry.item ?? `${readable(key)}…`);
-  return entry.key_bytes > key.length ? h('code', {}, `${readable(key)}… (${bytes(entry.key_bytes)})`) : keyButton(bucket, key);
+  if (entry.table) return h('code', {}, entry.item ? visible(entry.item) : `${readable(key)}…`);
+  return entry.key_bytes > key.length ? h('code', {}, `${readable(key)}… (${bytes(entry.key_bytes)})`) : keyLink(bucket, key);
 }
 
 // Calls `name` on every node and shows `build(received)`, or why that is not possible.
 async function showMerged(place, name, build) {
   const answers = await callEachNode(name);
-  if (answers.refusal) return instead(place, whyNot(answers.refusal));
+  if (answers.refusal) return patch(place, whyNot(answers.refusal));
   render(place, [answers.received.map((each) => each.answer), answers.missing], () =>
     [answers.received.length > 0 && build(answers.received), missingNodes(answers)]);
 }
@@ -70,12 +70,9 @@ const loadSlowLog = () => showMerged($('slow-log'), 'slow.show', slowLogTable);
 // ---- Elections and DynamoDB requests, from the metrics of the node that serves the page
 
 async function loadNodeCounts() {
-  let metrics;
-  try {
-    metrics = (await ask('/metrics')).plain ?? '';
-  } catch (error) {
-    return instead($('node-counts'), whyNot(error));
-  }
+  const reply = await exchange('/metrics', {}, 5000).catch(() => null);
+  if (!reply?.ok) return;
+  const metrics = reply.text;
   const elections = Number(metrics.match(/^eddy_log_elections_total (\d+)/m)?.[1] ?? 0);
   const rows = [...metrics.matchAll(/^eddy_dynamodb_requests_total\{operation="(\w+)",outcome="(\w+)"\} ([1-9]\d*)/gm)]
     .map(([, operation, outcome, requests]) => [operation, outcome.replace('_', ' '), count(Number(requests))]);

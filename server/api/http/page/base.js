@@ -1,43 +1,5 @@
 'use strict';
 
-// ---- Elements. Text only ever becomes text: nothing here reads markup.
-
-const $ = (id) => document.getElementById(id);
-
-function fill(element, given, inside) {
-  for (const [name, value] of Object.entries(given)) {
-    if (value === undefined || value === null || value === false) continue;
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
-    else element.setAttribute(name, value === true ? '' : value);
-  }
-  element.append(...inside.flat().filter((each) => each !== null && each !== undefined && each !== false));
-  return element;
-}
-const h = (name, given = {}, ...inside) => fill(document.createElement(name), given, inside);
-const svg = (name, given = {}, ...inside) =>
-  fill(document.createElementNS('http://www.w3.org/2000/svg', name), given, inside);
-
-function say(element, text) {
-  if (element.textContent !== text) element.textContent = text;
-}
-// Builds anew only where `of` is not what it was, so that what people hold or read stays.
-function render(element, of, build) {
-  const key = JSON.stringify(of);
-  if (element.shownOf === key) return;
-  element.shownOf = key;
-  element.replaceChildren(...[build()].flat(2).filter(Boolean));
-}
-// In its place, until there is something to render again.
-function instead(element, node) {
-  element.shownOf = null;
-  element.replaceChildren(node);
-}
-
-// `columns`: [heading, CSS class]. `rows`: arrays of cell contents.
-const table = (columns, rows) => h('div', {class: 'wide'}, h('table', {},
-  h('thead', {}, h('tr', {}, columns.map(([heading, kind]) => h('th', {scope: 'col', class: kind}, heading)))),
-  h('tbody', {}, rows.map((row) => h('tr', {}, row.map((cell, i) => h('td', {class: columns[i][1]}, cell)))))));
-
 // ---- Figures
 
 const count = (number) => Math.round(number).toLocaleString('en');
@@ -80,18 +42,42 @@ const bytesIn = (object, name) => (object[name] === undefined ? atob(object[name
 const digits = (byte, base, width) => byte.charCodeAt(0).toString(base).padStart(width, '0');
 const hex = (raw) => Array.from(raw, (byte) => digits(byte, 16, 2)).join(' ');
 const urlEncoded = (raw) => raw.replace(/[^\w.~-]/g, (byte) => '%' + digits(byte, 16, 2));
+const byteArrayOf = (raw) => Uint8Array.from(raw, (byte) => byte.charCodeAt(0));
 
-// Returns null for invalid UTF-8, and for text with characters that are invisible, reorder their
-// neighbours or control a terminal.
-function printable(raw) {
+// Null for invalid UTF-8.
+function textOf(raw) {
   try {
-    const text = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(Uint8Array.from(raw, (byte) => byte.charCodeAt(0)));
-    return /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text) ? null : text;
+    return new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(byteArrayOf(raw));
   } catch {
     return null;
   }
 }
-const readable = (raw) => printable(raw) ?? raw.replace(/[^ -[\]-~]/g, (byte) => '\\x' + digits(byte, 16, 2));
+
+// Characters that are invisible, reorder their neighbours or control a terminal. The first group has the
+// sequences in which they have a visible effect: emoji, and joiners in the scripts that need them.
+const kEmoji = String.raw`\p{ExtPict}(?:\p{EMod}|\ufe0f)?`;
+const kJoiningLetter = String.raw`[\u0620-\u06d3\u0900-\u0dff]`;
+const kSequences = [String.raw`\u{1f3f4}[\u{e0061}-\u{e007a}]{4,6}\u{e007f}`, String.raw`[#*0-9]\ufe0f\u20e3`,
+  String.raw`${kEmoji}(?:\u200d${kEmoji})*`, String.raw`${kJoiningLetter}[\u200c\u200d](?=${kJoiningLetter})`];
+const kInvisible = new RegExp(String.raw`(${kSequences.join('|')})|[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}]`, 'gu');
+const kShortEscapes = {'\n': '\\n', '\t': '\\t', '\r': '\\r'};
+
+// Escapes only what is invisible. `hasLines`: line breaks and tabs are shown as such.
+const visible = (text, hasLines = false) => text.replace(kInvisible, (found, sequence) =>
+  (sequence || (hasLines && '\n\t'.includes(found)) ? found : kShortEscapes[found] ?? `\\u{${found.codePointAt(0).toString(16)}}`));
+
+// A name as text. It also escapes bytes that are not UTF-8, and spaces at its ends.
+function readable(raw) {
+  const escaped = (part) => Array.from(part, (byte) => '\\x' + digits(byte, 16, 2)).join('');
+  const character = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
+  return visible(raw.replace(character, (part) => textOf(part) ?? escaped(part))).replace(/^ | $/g, escaped);
+}
+
+// Null if the bytes are not text, or some of them are invisible.
+function printable(raw) {
+  const text = textOf(raw);
+  return text !== null && visible(text) === text ? text : null;
+}
 
 function shellQuoted(raw) {
   if (/^[\w@%+=:,./-]+$/.test(raw)) return raw;
@@ -104,19 +90,20 @@ function shellQuoted(raw) {
 // with shellQuoted. It is never extracted from a sentence, because sentences contain users' names.
 
 async function copy(button, text) {
+  let isCopied = true;
   try {
     await navigator.clipboard.writeText(text);
   } catch {
     // Browsers keep the clipboard for pages that came by TLS or from their own machine.
-    const range = document.createRange();
-    range.selectNodeContents(button.previousSibling);
-    getSelection().removeAllRanges();
-    getSelection().addRange(range);
-    if (!document.execCommand('copy')) return say(button, 'Selected');
+    document.oncopy = (event) => {
+      event.clipboardData.setData('text/plain', text);
+      event.preventDefault();
+    };
+    isCopied = document.execCommand('copy');
+    document.oncopy = null;
   }
-  say(button, 'Copied');
-  setTimeout(() => say(button, 'Copy'), 1500);
+  say(button, isCopied ? 'Copied' : 'The browser refuses to copy');
+  setTimeout(() => say(button, button.dataset.key), 1500);
 }
-const command = (text) =>
-  h('span', {class: 'command'}, h('code', {}, text),
-    h('button', {type: 'button', class: 'plain', 'aria-label': `Copy ${text}`, onclick: (event) => copy(event.target, text)}, 'Copy'));
+const copyButton = (text, label, more = {}) => action(label, (event) => copy(event.target, text), {class: 'plain', 'data-key': label, ...more});
+const command = (text) => h('span', {class: 'command'}, h('code', {}, text), copyButton(text, 'Copy', {'aria-label': `Copy ${text}`}));

@@ -132,7 +132,7 @@ function showBuckets() {
   const names = [...new Set([...(run?.usage.keys() ?? []), ...buckets.configured.filter((name) => name !== '~tables')])];
   const suggested = [...new Set(['default', 'redis', ...names.slice(0, kBucketRowsMax).map(printable).filter(Boolean)])];
   render($('bucket-names'), suggested, () => suggested.map((value) => h('option', {value})));
-  if (run?.refusal) return instead($('bucket-sizes'), whyNot(run.refusal));
+  if (run?.refusal) return patch($('bucket-sizes'), whyNot(run.refusal));
   const complete = run?.left.size === 0;
   const figure = (name, field, format) => (run?.usage.has(name) || complete ? format(run.usage.get(name)?.[field] ?? 0) : '–');
   const size = (name) => run?.usage.get(name)?.bytes ?? 0;
@@ -140,9 +140,9 @@ function showBuckets() {
   render($('bucket-sizes'), [run?.at, buckets.configured], () => [
     ...tableWithoutEmpty([['Bucket', 'name'], ['Keys', 'n'], ['Size', 'n'], ['Keys with siblings', 'n'], ['Settings']], largest,
       (name) => complete && isDatabase(name) && !run.usage.get(name)?.keys, (name) => [
-      h('button', {type: 'button', class: 'plain key', title: 'List its keys', onclick: () => browseBucket(name)}, readable(name)),
+      linkTo(listAddress(name, ''), {class: 'key', title: 'List its keys'}, readable(name)),
       figure(name, 'keys', count), figure(name, 'bytes', bytes), figure(name, 'keys_with_siblings', count),
-      buckets.configured.includes(name) ? h('a', {href: '#settings'}, 'custom') : 'default']),
+      textOf(name) === null ? 'default' : linkTo(settingsAddress(name), {}, buckets.configured.includes(name) ? 'custom' : 'default')]),
     names.length > largest.length && h('p', {class: 'quiet'}, `The ${largest.length} largest of ${count(names.length)} buckets.`),
     names.length === 0 && complete && h('p', {}, 'No bucket holds data yet.'),
     !run && h('p', {class: 'quiet'}, 'Sizes are not counted automatically in a cluster this large, because counting reads every record once.'),

@@ -6,89 +6,101 @@ const kChanges = {
   zone: {text: 'Set zone', more: {name: 'zone', label: 'Zone', type: 'text'}},
   join: {text: 'Add a waiting node', more: null},
 };
-const staging = {cluster: null, plan: null, error: null};
+// Every member computes the plan for a preview, so that is asked for less often than the layout.
+const kPlanAgeMaxMs = 20000;
+
+// `unread`: why the layout is not known now. `unplanned`: why the staged changes have no plan.
+const staging = {cluster: null, unread: null, plan: null, unplanned: null, plannedOf: '', plannedAt: 0, asked: 0, kind: 'leave'};
+
+async function planOfStaged(cluster) {
+  const plannedOf = JSON.stringify([cluster.staged, cluster.versions, cluster.orders, cluster.members.map((member) => member.reachable)]);
+  if (cluster.staged.length === 0) return {plan: null, unplanned: null};
+  if (staging.plan && plannedOf === staging.plannedOf && Date.now() - staging.plannedAt < kPlanAgeMaxMs) return {};
+  return call('cluster.preview').then((plan) => ({plan, unplanned: null, plannedOf, plannedAt: Date.now()}), (unplanned) => ({plan: null, unplanned}));
+}
 
 async function lookAtLayout() {
-  try {
-    staging.cluster = await call('cluster.show');
-    staging.plan = staging.cluster.staged.length ? await call('cluster.plan') : null;
-  } catch (error) {
-    staging.cluster = null;
-    staging.error = error;
-  }
+  const asked = ++staging.asked;
+  const found = await call('cluster.show').then(async (cluster) => ({cluster, unread: null, ...await planOfStaged(cluster)}), (unread) => ({unread}));
+  if (asked !== staging.asked) return;
+  // An outcome speaks of the layout that the action has left.
+  if (!staging.busy && JSON.stringify(found.cluster?.staged) !== JSON.stringify(staging.cluster?.staged)) staging.outcome = null;
+  Object.assign(staging, found);
+  for (const name of [...found.cluster?.askers ?? [], ...found.plan?.members.map((member) => member.name) ?? []]) knownNames.add(name);
   showLayout();
 }
 
-// Does what was ordered, and shows what came of it, or why nothing did.
-async function orderIt(name, body) {
-  let wrong = null;
-  try {
-    await order(name, body);
-  } catch (error) {
-    wrong = whyNot(error);
-  }
-  await lookAtLayout();
-  if (wrong) $('staging').prepend(wrong);
-  for (const turn of turns) take(turn);
+function changeLayout(name, body, outcome) {
+  return act(staging, showLayout, async () => {
+    try {
+      await order(name, body);
+      return outcome && `${outcome} at ${clockTime(Date.now())}.`;
+    } finally {
+      staging.plannedAt = 0;
+      await lookAtLayout();
+      take(turns[0]);
+    }
+  });
 }
 
+const discardStaged = () => action('Discard', () => changeLayout('cluster.clear', {}, 'The staged changes were discarded'), {class: 'plain'});
+
 function showPlan(plan) {
-  const changed = plan.members.filter((member) => member.replicas_before !== member.replicas_after || member.change);
-  const moved = sum(plan.moves.map((move) => move.partitions));
-  const all = sum(plan.members.map((member) => member.replicas_after)) || 1;
-  const share = (replicas) => `${((100 * replicas) / all).toFixed(0)} %`;
+  const share = (percent) => `${percent.toFixed(1)} %`;
+  const commit = () => changeLayout('cluster.commit', {digest: plan.digest, by: login?.user ?? 'web console'}, 'The plan was committed');
+  const warnings = [...plan.waiting, ...plan.warnings];
   return h('div', {class: 'plan'},
     h('h3', {}, `Staged: layout ${plan.version}`),
     h('ul', {class: 'changes'}, plan.changes.map((text) => h('li', {}, sentence(text)))),
+    table([['Node'], ['Share now', 'n'], ['Share after', 'n'], ['Change']],
+      plan.members.map((member) => [member.name, share(member.percent_before), share(member.percent_after), member.change])),
+    plan.moves.length > 0 && table([['From'], ['To'], ['Partitions', 'n'], ['About', 'n']],
+      plan.moves.map((move) => [move.from, move.to, count(move.partitions), bytes(move.bytes)])),
+    plan.summary.map((text) => h('p', {}, text)),
     plan.headline && h('p', {}, `Verdict with this change: ${plan.headline}`),
-    plan.waiting.length > 0 && h('ul', {class: 'advice wrong'}, plan.waiting.map((text) => h('li', {}, sentence(text)))),
-    plan.warnings.length > 0 && h('ul', {class: 'advice wrong'}, plan.warnings.map((text) => h('li', {}, text))),
-    h('p', {}, moved ? `${plural(moved, 'partition replica')} will move.` : 'No data will move.'),
-    changed.length > 0 && h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Share now', 'Share after', ''].map((name) => h('th', {scope: 'col'}, name)))),
-      h('tbody', {}, changed.map((member) => h('tr', {}, h('th', {scope: 'row'}, member.name), h('td', {}, share(member.replicas_before)),
-        h('td', {}, share(member.replicas_after)), h('td', {}, member.change)))))),
-    h('p', {class: 'line'}, h('button', {type: 'button', onclick: () => orderIt('cluster.commit', {digest: plan.digest})}, 'Commit this plan'),
-      h('button', {type: 'button', class: 'plain', onclick: () => orderIt('cluster.clear')}, 'Discard')));
+    warnings.length > 0 && h('ul', {class: 'advice wrong'}, warnings.map((text) => h('li', {}, sentence(text)))),
+    h('p', {class: 'line'}, action('Commit this plan', commit, {id: 'layout-commit', 'aria-disabled': String(Boolean(staging.busy))}), discardStaged()));
 }
 
 function stageForm(cluster) {
-  const kinds = Object.entries(kChanges).filter(([kind]) => kind !== 'join' || cluster.askers.length > 0);
-  const form = h('form', {class: 'line', onsubmit: (event) => {
-    event.preventDefault();
-    const change = {kind: form.kind.value, node: form.node.value};
-    const more = kChanges[change.kind].more;
-    if (more) change[more.name] = more.type === 'number' ? Number(form[more.name].value) : form[more.name].value;
-    orderIt('cluster.stage', {changes: [change]});
-  }});
-  const detail = h('span');
-  const nodes = h('select', {name: 'node'});
-  const choose = () => {
-    const kind = form.kind.value;
-    const names = kind === 'join' ? cluster.askers : cluster.members.map((member) => member.name).sort((a, b) => a.localeCompare(b, 'en', {numeric: true}));
-    nodes.replaceChildren(...names.map((name) => h('option', {value: name}, name)));
-    const more = kChanges[kind].more;
-    detail.replaceChildren(...(more ? [h('label', {}, more.label + ' ', h('input', {name: more.name, type: more.type, min: more.min, required: true}))] : []));
+  const {more} = kChanges[staging.kind];
+  const kinds = Object.entries(kChanges).filter(([kind]) => kind !== 'join' || cluster.askers.length > 0 || staging.kind === kind);
+  const names = staging.kind === 'join' ? cluster.askers : cluster.members.toSorted(byName).map((member) => member.name);
+  const choose = (event) => {
+    staging.kind = event.target.value;
+    showLayout();
   };
-  form.append(h('label', {}, 'Change ', h('select', {name: 'kind', onchange: choose}, kinds.map(([kind, {text}]) => h('option', {value: kind}, text)))),
-    h('label', {}, 'Node ', nodes), detail, h('button', {}, 'Stage'));
-  choose();
-  return form;
+  const stage = (event) => {
+    event.preventDefault();
+    const form = event.target;
+    const change = {kind: staging.kind, node: form.node.value};
+    if (more) change[more.name] = more.type === 'number' ? Number(form[more.name].value) : form[more.name].value;
+    changeLayout('cluster.stage', {changes: [change]});
+  };
+  return h('form', {id: 'stage', class: 'line', onsubmit: stage},
+    h('label', {}, 'Change ', h('select', {name: 'kind', onchange: choose}, kinds.map(([kind, {text}]) => h('option', {value: kind, selected: kind === staging.kind}, text)))),
+    h('label', {}, 'Node ', h('select', {name: 'node', required: true}, names.map((name) => h('option', {value: name}, name)))),
+    more && h('label', {}, more.label + ' ', h('input', {name: more.name, type: more.type, min: more.min, required: true})),
+    h('button', {}, 'Stage'));
 }
 
-function showLayout() {
-  const {cluster, plan, error} = staging;
-  if (!cluster) return instead($('staging'), whyNot(error)), say($('layout-now'), '');
-  const reading = cluster.reading;
-  const newest = cluster.versions.at(-1);
-  say($('layout-now'), newest === undefined ? '' : newest > reading ? `moving data from version ${reading} to version ${newest}` : `version ${newest}`);
+function sayProgress(cluster) {
   const waiting = cluster.waiting?.length ? cluster.waiting : cluster.orders;
-  const of = [plan, cluster.moves?.summary, cluster.versions, cluster.askers, waiting, cluster.members.map((member) => member.name)];
-  render($('staging'), of, () => [
+  return [
     cluster.moves?.summary.length > 0 && h('p', {}, cluster.moves.summary.join(' ')),
     waiting.length > 0 && h('p', {}, `Committed, but not begun: ${waiting.join('; ')}.`),
     cluster.askers.length > 0 && h('p', {}, `Waiting to join: ${cluster.askers.join(', ')}.`),
-    ((cluster.moves ? !cluster.cancelled : cluster.versions.length === 2) || waiting.length > 0) && h('p', {}, 'To take the change back: ', command('eddyctl cluster cancel')),
+    ((cluster.moves && !cluster.cancelled) || waiting.length > 0) && h('p', {}, 'To take the change back: ', command('eddyctl cluster cancel'))];
+}
+
+function showLayout() {
+  const {cluster, unread, plan, unplanned} = staging;
+  const newest = unread ? undefined : cluster?.versions.at(-1);
+  say($('layout-now'), newest === undefined ? '' : newest > cluster.reading ? `moving data from version ${cluster.reading} to version ${newest}` : `version ${newest}`);
+  patch($('staging'), unread && whyNot(unread), cluster && (!cluster.member ? h('p', {}, 'This node is not a member of a cluster.') : [
+    !unread && sayProgress(cluster),
+    h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'),
+    stageForm(cluster), outcomeOf(staging),
     plan && showPlan(plan),
-    ...(cluster.members.length === 0 ? [h('p', {}, 'This node has not joined a cluster yet.')] :
-      [h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'), stageForm(cluster)])]);
+    unplanned && h('div', {class: 'plan'}, h('h3', {}, 'The staged changes have no plan'), whyNot(unplanned), h('p', {}, discardStaged()))]));
 }

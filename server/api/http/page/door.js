@@ -9,31 +9,45 @@ class Refusal extends Error {
   }
 }
 
-// Of this tab, and gone with it.
-const kLogin = 'eddy.login';
-let login = JSON.parse(sessionStorage.getItem(kLogin) ?? 'null');
+// A proxy may serve the console under a path prefix, and several clusters under one origin.
+const kBase = location.origin + location.pathname.replace(/\/+$/, '');
+const originAt = (host, port) => `${location.protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`;
+
+// What is kept for this tab and this cluster, through a reload. Null removes it.
+const remembered = (name) => JSON.parse(sessionStorage.getItem(`eddy.${name} ${kBase}`));
+const remember = (name, value) => sessionStorage.setItem(`eddy.${name} ${kBase}`, JSON.stringify(value));
+
+let login = remembered('login');
 
 function ask(path, body, wait = 5000, headers = {}) {
   return send(path, body === undefined ? {headers} : {method: 'POST', body: JSON.stringify(body), headers: {'Content-Type': 'application/json', ...headers}}, wait);
 }
 
-async function send(path, request, wait) {
+// `path`: on this node, or a whole URL. Returns {ok, status, text}.
+async function exchange(path, request, wait) {
   const headers = {'X-Eddy-Page': '1', ...request.headers};
   if (login) headers.Authorization = login.header;
-  const how = {...request, headers, cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(wait)};
-  let reply;
-  let said;
   try {
-    reply = await fetch(path, how);
-    said = await reply.text();
+    const reply = await fetch(path.startsWith('/') ? kBase + path : path,
+      {...request, headers, cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(wait)});
+    return {ok: reply.ok, status: reply.status, text: await reply.text()};
   } catch {
     throw new Silence('The node is not responding.');
   }
-  let json = {};
+}
+
+async function send(path, request, wait) {
+  const reply = await exchange(path, request, wait);
+  if (reply.status === 204) return {};
+  let json = null;
   try {
-    json = JSON.parse(said);
+    json = JSON.parse(reply.text);
   } catch {
-    json = {plain: said, error: {text: said.trim().slice(0, 300)}};
+    // A node answers in plain text only if it refuses a request before reading it, and a proxy often does.
+    if (!reply.ok && reply.status < 500 && reply.status !== 404 && !reply.text.includes('</')) json = {error: {text: reply.text.trim().slice(0, 300)}};
+  }
+  if (!json || !(reply.ok || json.error?.text || json.__type)) {
+    throw new Silence(`The node is not responding: the reply, with HTTP status ${reply.status}, is not one of its own.`);
   }
   if (reply.ok || (json.siblings && reply.status !== 413)) return json;
   // DynamoDB's API has errors of its own, and refuses with status 400.
@@ -41,7 +55,13 @@ async function send(path, request, wait) {
   throw new Refusal(reply.status, json.error);
 }
 const call = (name, behind = '') => ask(`/admin/v1/${name}${behind}`);
-const order = (name, body = {}) => ask(`/admin/v1/${name}`, body, 20000);
+
+// For a request that changes something, silence does not mean failure.
+function withUnknownOutcome(error) {
+  if (error instanceof Silence) error.message += ' The change may or may not have been made.';
+  throw error;
+}
+const order = (name, body = {}) => ask(`/admin/v1/${name}`, body, 20000).catch(withUnknownOutcome);
 
 const isDenied = (error) => error.status === 401 || error.status === 403;
 
@@ -100,8 +120,7 @@ function openLogin() {
 }
 function setLogin(now) {
   login = now;
-  if (now) sessionStorage.setItem(kLogin, JSON.stringify(now));
-  else sessionStorage.removeItem(kLogin);
+  remember('login', now);
   say($('login'), now ? `Log out ${now.user}` : 'Log in');
   if (now) $('login').hidden = false;
 }
@@ -116,7 +135,10 @@ async function logIn(event) {
     setLogin(login);
     form.reset();
     $('who').close();
-    for (const id of ['found', 'crowds', 'table-items']) $(id).replaceChildren();
+    // What the previous user has listed or was refused must not stay.
+    listing = null;
+    for (const id of ['crowds', 'table-items']) patch($(id));
+    reopenViews();
     restart();
   } catch (error) {
     login = before;
@@ -141,6 +163,7 @@ async function take(turn) {
     }
   })().finally(() => {
     turn.under = null;
+    clearTimeout(turn.timer);
     if (!document.hidden) turn.timer = setTimeout(take, turn.seconds() * 1000, turn);
   });
   await turn.under;

@@ -7,13 +7,13 @@ const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const randomId = (length) => Array.from(crypto.getRandomValues(new Uint8Array(length)), (byte) => (byte % 16).toString(16)).join('');
 const keyQuery = (bucket, key) => `?bucket=${urlEncoded(bucket)}&key=${urlEncoded(key)}`;
 
-// `request`: {via, bucket, key, quorum}, and for a write also `value`, and optionally `context` and `ttlMs`.
-function sendRequest({via, bucket, key, quorum, value, context, ttlMs}) {
+// `request`: {via, bucket, key, quorum}. A write also has a `value`, which is null for a delete, and optionally `context` and `ttlMs`.
+async function sendRequest({via, bucket, key, quorum, value, context, ttlMs}) {
   const path = originOf(via) + keyPath(bucket, key);
-  const sent = value === undefined ? readKey(path, quorum ? `&r=${quorum}` : '') :
-    send(`${path}?${[quorum && `w=${quorum}`, ttlMs && `ttl=${ttlMs}ms`].filter(Boolean).join('&')}`,
-      {method: 'PUT', body: value, headers: context ? {'X-Eddy-Context': context} : {}}, 20000);
-  return sent.catch((error) => Promise.reject(error instanceof Silence && originOf(via) ? unreachableFromBrowser(via) : error));
+  const explained = (error) => Promise.reject(error instanceof Silence && originOf(via) ? unreachableFromBrowser(via) : error);
+  if (value === undefined) return readKey(path, quorum ? `&r=${quorum}` : '').catch(explained);
+  return send(`${path}?${[quorum && `w=${quorum}`, ttlMs && `ttl=${ttlMs}ms`].filter(Boolean).join('&')}`,
+    {method: value === null ? 'DELETE' : 'PUT', body: value, headers: context ? {'X-Eddy-Context': context} : {}}, 20000).catch(explained).catch(withUnknownOutcome);
 }
 
 // Returns {request, reply or error, trace or traceError}. A user who may not trace still gets the reply.
@@ -91,7 +91,7 @@ function showJourney(journey, replicas) {
   const isRead = request.value === undefined;
   const steps = flatSteps(trace.steps, trace.us).map((step) => ({...step, ...describeStep(step, isRead, replicas)}));
   const totalUs = Math.max(1, trace.us ?? 0, ...steps.map((step) => step.at_us + (step.us ?? 0)));
-  const received = {node: trace.node, kind: 'forward', text: `receives the ${isRead ? 'read' : 'write'}`, at_us: 0, us: trace.us};
+  const received = {node: trace.node, kind: 'forward', text: `receives the ${isRead ? 'read' : request.value === null ? 'delete' : 'write'}`, at_us: 0, us: trace.us};
   return h('div', {class: 'journey'}, h('p', {}, sayJourney(journey, steps, replicas)), failure,
     h('ol', {class: 'steps'}, [received, ...steps].map((step) => stepRow(step, trace, totalUs))));
 }

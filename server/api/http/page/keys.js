@@ -1,8 +1,10 @@
 // ---- A key: what a read of it gives, and what every node holds of it
 
-const kValueShownMax = 4096;
-const kValuesMax = 1 << 20;  // of all siblings together; beyond, only their sizes are shown
-const kElementsShownMax = 200;
+const kValuesMax = 1 << 20;  // of all siblings together; beyond, each is loaded when the user asks for it
+
+// The open key, or null: {bucket, key}, and once it is looked up `explained` or `unexplained`, `fallbacks`, and
+// `read` or `unread`. `replaced`: the read that a write replaces. `journey`: the request that was sent last.
+let opened = null;
 
 // A browser resolves "." and ".." in a URL path even if they are percent-encoded, so a request for
 // such a name would go to another route.
@@ -11,49 +13,29 @@ function keyPath(bucket, key) {
   return `/kv/${urlEncoded(bucket)}/${urlEncoded(key)}`;
 }
 
-function showBytes(sibling) {
-  if (sibling.value === undefined && sibling.value_base64 === undefined) return h('p', {class: 'quiet'}, `${bytes(sibling.bytes)}, too large to show`);
-  if (sibling.type === 'stream') return showStream(sibling.value);
-  if (sibling.type === 'hyperloglog') return h('p', {}, `About ${plural(sibling.value.count, 'distinct element')}`);
-  if (typeof sibling.value === 'object') return showElements(sibling);
-  const isText = sibling.value !== undefined;
-  const whole = isText ? String(sibling.value) : hex(atob(sibling.value_base64));
-  const shown = whole.slice(0, kValueShownMax);
-  return [h('pre', {class: isText ? '' : 'hex', tabindex: 0}, shown || ' '),
-    whole.length > shown.length && h('p', {class: 'quiet'}, `The first ${bytes(isText ? shown.length : shown.length / 3)} of ${bytes(sibling.bytes)}`)];
-}
-const element = (value) => (value !== null && typeof value === 'object' ? hex(atob(value.base64)) : String(value));
-function showElements(sibling) {
-  const value = sibling.value;
-  const list = Array.isArray(value) ? value : Object.entries(value);
-  const some = list.slice(0, kElementsShownMax);
-  const pairs = sibling.type === 'hash' || sibling.type === 'zset';
-  return [h('div', {class: 'wide'}, h('table', {class: 'elements'}, h('tbody', {}, some.map((each, i) => h('tr', {},
-    pairs ? [h('th', {scope: 'row'}, element(each[0])), h('td', {}, element(each[1]))] : [h('th', {scope: 'row'}, sibling.type === 'list' ? i : '·'), h('td', {}, element(each))]))))),
-    list.length > some.length && h('p', {class: 'quiet'}, `The first ${count(some.length)} of ${plural(list.length, 'element')}`)];
-}
-function showStream({entries, groups, last_id: lastId}) {
-  const newest = entries.slice(-kElementsShownMax).reverse();
-  return [
-    entries.length > 0 && table([['Id'], ['Fields']], newest.map((entry) => [entry.id,
-      h('ul', {class: 'pairs'}, entry.fields.map(([name, value]) => h('li', {}, element(name), ' ', h('b', {}, element(value)))))])),
-    h('p', {class: 'quiet'}, `${newest.length < entries.length ? `The newest ${count(newest.length)} of ` : ''}${plural(entries.length, 'entry', 'entries')}; the last id is ${lastId}`),
-    groups.length > 0 && table([['Consumer group'], ['Last delivered'], ['Consumers', 'n'], ['Pending', 'n']],
-      groups.map((group) => [element(group.name), group.last_delivered_id, count(group.consumers), count(group.pending)]))];
+function saySiblings({read: {siblings}, hasConflict}) {
+  if (hasConflict) return `${siblings.length} siblings: these values were written concurrently.`;
+  const areEqual = siblings.every((each) => hasValue(each) && textOfValue(each) === textOfValue(siblings[0]) && each.value_base64 === siblings[0].value_base64);
+  return `${siblings.length} versions were written concurrently, but clients read one value` +
+    (areEqual ? ', because they are equal.' : siblings.every(hasValue) ? ': in this bucket the last writer wins.' : '.');
 }
 
-// With `explained`, several versions are shown with their writers and relations.
-function showSiblings(read, explained) {
-  const siblings = read.siblings ?? [];
-  if (siblings.length === 0) return [h('p', {class: 'answer'}, 'This key does not exist.')];
+// Several versions are shown with their writers and relations, if the nodes have explained them.
+function showSiblings(subject) {
+  const {read: {siblings}, explained} = subject;
+  if (siblings.length === 0) return h('p', {class: 'answer'}, 'This key does not exist.');
   const several = siblings.length > 1;
   const isExplained = explained?.versions?.length > 1 && siblings.every((sibling) => explained.versions.some((version) => version.dot === sibling.dot));
+  const contentOf = (version) => {
+    const sibling = siblings.find((each) => each.dot === version.dot);
+    return sibling && showValue(subject, sibling);
+  };
   return [
-    several && h('p', {class: 'answer'}, `${siblings.length} siblings: these values were written concurrently.`),
-    isExplained ? showVersions(explained, siblings) : h('ol', {class: several ? 'siblings' : 'siblings one'}, siblings.map((sibling) => h('li', {},
-      h('p', {class: 'of'}, [sibling.type, sibling.written_ms && `written ${moment(sibling.written_ms)}`, sibling.bytes !== undefined && bytes(sibling.bytes),
-        sibling.expires_at_ms && `expires ${moment(sibling.expires_at_ms)}`].filter(Boolean).join(' · ')),
-      showBytes(sibling))))];
+    several && h('p', {class: 'answer'}, saySiblings(subject)),
+    isExplained ? showVersions(explained, contentOf) : h('ol', {class: several ? 'siblings' : 'siblings one'}, siblings.map((sibling) => h('li', {},
+      h('p', {class: 'of'}, [sibling.type, sibling.content_type && visible(sibling.content_type), sibling.written_ms && `written ${moment(sibling.written_ms)}`,
+        sibling.bytes !== undefined && bytes(sibling.bytes), sibling.expires_at_ms && `expires ${moment(sibling.expires_at_ms)}`].filter(Boolean).join(' · ')),
+      showValue(subject, sibling))))];
 }
 
 // `path`: as keyPath returns it, perhaps on another node. `more`: further parameters.
@@ -63,126 +45,83 @@ async function readKey(path, more = '') {
   return together > kValuesMax ? sizes : ask(`${path}?all=true${more}`);
 }
 
-let latestSearch = 0;  // results of earlier lookups and searches are dropped
-
 // A read would repair replicas that differ before anybody has seen them, so then the versions show the values.
 const showsWithoutRead = (explained) => replicasDiffer(explained) && explained.versions?.length > 0 &&
   explained.versions.every((version) => hasValue(version) && !version.value_truncated);
 
+// Whether clients get the siblings of this read. They get one value if all are equal, or if the last writer wins.
+async function hasConflictIn({bucket, key}, read, via) {
+  if (!(read?.siblings.length > 1)) return false;
+  const reply = await exchange(originOf(via) + keyPath(bucket, key), {method: 'HEAD'}, 5000).catch(() => null);
+  return reply?.status !== 200;
+}
+
 // `journey`: the request that was just sent for this key, if any.
-async function lookUp(bucket, key, journey = null) {
-  const found = $('found');
-  const search = ++latestSearch;
-  found.setAttribute('aria-busy', 'true');
-  const outcome = (run) => run().then((value) => ({value}), (error) => ({error}));
-  const {value: explained, error: unexplained} = await outcome(() => explainKey(bucket, key));
+async function lookUp(subject, journey = null) {
+  const {bucket, key} = subject;
+  const attempt = (run) => run().then((value) => ({value}), (error) => ({error}));
+  const {value: explained, error: unexplained} = await attempt(() => explainKey(bucket, key));
   const fallbacks = explained ? await fallbacksOf(explained).catch(() => []) : [];
-  const {value: read = null, error: unread} = journey?.reply?.siblings ? {value: journey.reply} :
-    explained && showsWithoutRead(explained) ? {} : await outcome(async () => readKey(keyPath(bucket, key)));
-  if (search !== latestSearch) return;
+  const wasRead = Boolean(journey?.reply?.siblings);
+  const {value: read = null, error: unread} = wasRead ? {value: journey.reply} :
+    explained && showsWithoutRead(explained) ? {} : await attempt(async () => readKey(keyPath(bucket, key)));
+  const hasConflict = await hasConflictIn(subject, read, wasRead ? journey.request.via : seen.status.said_by);
+  const replaced = read ?? (journey?.error ? subject.replaced : null);
+  Object.assign(subject, {explained, unexplained, fallbacks, read, unread, hasConflict, replaced, journey, isLookedUp: true, asksToDelete: false});
+  noteInListing(subject);
+}
+
+function showKey() {
+  if (!opened) return;
+  const {bucket, key, explained, unexplained, fallbacks, read, unread, journey, busy, error} = opened;
+  if (busy) $('found').setAttribute('aria-busy', 'true');
+  else $('found').removeAttribute('aria-busy');
+  if (!opened.isLookedUp) return;
   ring.key = explained?.partition ?? null;
   showSpoke();
-  found.replaceChildren(
-    h('div', {class: 'read'}, h('h3', {}, h('code', {}, readable(key))),
-      unread ? whyNot(unread) : read ? showSiblings(read, explained) :
+  patch($('found'),
+    h('div', {class: 'read'},
+      listing?.bucket === bucket && listing.visited === key && h('p', {class: 'back'}, h('a', {href: listAddress(bucket, listing.prefix)}, 'Back to the list')),
+      h('h3', {}, h('code', {}, readable(key))),
+      unread ? whyNot(unread) : read ? showSiblings(opened) :
         [h('p', {class: 'answer'}, 'The replicas hold different versions. The console has not read the key, because that would repair them.'), showVersions(explained)],
-      read && mergeable(read) && h('p', {}, h('button', {type: 'button', id: 'merge', onclick: () => beginMerge(read)}, 'Merge the siblings'))),
+      error && whyNot(error), read?.siblings.length > 0 && keyActions(opened)),
     explained ? showReplicas(bucket, key, explained, fallbacks) : h('div', {class: 'replicas'}, whyNot(unexplained)),
-    requestForms({bucket, key, read, explained, last: journey?.request}),
-    journey ? showJourney(journey, explained ? replicasOf(explained) : []) : '');
-  found.removeAttribute('aria-busy');
+    requestForms(opened),
+    journey && showJourney(journey, explained ? replicasOf(explained) : []));
 }
 
-const keyButton = (bucket, key) => h('button', {type: 'button', class: 'plain key',
-  onclick: () => {
-    $('find').bucket.value = printable(bucket) ?? '';
-    $('find').key.value = printable(key) ?? '';
-    lookUp(bucket, key);
-    $('keys').scrollIntoView();
-  }}, readable(key));
-
-// Keys are stored in hash order, so a prefix search scans the bucket and a page can come back empty.
-// Each call adds up to kKeysPerSearch keys to `list`, or gives up after kPagesPerSearch pages.
-const kKeysPerSearch = 50;
-const kPagesPerSearch = 10;
-
-async function continueSearch(search) {
-  const {id, bucket, prefix, list, footer} = search;
-  const wanted = list.children.length + kKeysPerSearch;
-  footer.replaceChildren(h('p', {class: 'quiet'}, 'Searching…'));
-  try {
-    for (let pages = 0; pages < kPagesPerSearch && search.after !== undefined && list.children.length < wanted; ++pages) {
-      const page = await ask(`${keyPath(bucket, '')}?limit=${wanted - list.children.length}` +
-        (prefix && `&prefix=${urlEncoded(prefix)}`) + (search.after && `&after=${search.after}`));
-      if (id !== latestSearch) return;
-      list.append(...page.keys.map((each) => h('li', {}, keyButton(bucket, bytesIn(each, 'key')),
-        h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`))));
-      search.after = page.next;
-    }
-  } catch (error) {
-    return footer.replaceChildren(whyNot(error));
-  }
-  const found = `${plural(list.children.length, 'key')}${prefix && ` with the prefix ${readable(prefix)}`} in bucket ${readable(bucket)}`;
-  footer.replaceChildren(search.after === undefined ? h('p', {}, `${found}.`) :
-    h('p', {}, `${found} so far, in hash order. `, h('button', {type: 'button', onclick: () => continueSearch(search)}, 'Find more')));
+// Opens a key, or without one the list of a prefix.
+function openKeys(parameters) {
+  const {bucket = 'default', key = '', prefix = ''} = parameters ?? {};
+  $('find').bucket.value = textOf(bucket) ?? '';
+  $('find').key.value = textOf(key || prefix) ?? '';
+  if (key === '' || opened?.bucket !== bucket || opened.key !== key) opened = key === '' ? null : {bucket, key};
+  if (parameters && !opened) return forgetPlace(), openListing(bucket, prefix);
+  if (listing) listing.isShown = false;
+  if (!opened) return forgetPlace(), patch($('found'));
+  const subject = opened;
+  return act(subject, showKey, () => lookUp(subject));
 }
 
-function searchKeys(bucket, prefix) {
-  const search = {id: ++latestSearch, bucket, prefix, after: '', list: h('ul', {class: 'list'}), footer: h('div')};
+function forgetPlace() {
   ring.key = null;
   showSpoke();
   $('found').removeAttribute('aria-busy');
-  $('found').replaceChildren(h('div', {class: 'read all'}, search.list, search.footer));
-  return continueSearch(search);
 }
 
-function browseBucket(bucket) {
-  $('find').bucket.value = printable(bucket) ?? '';
-  $('find').key.value = '';
-  searchKeys(bucket, '');
-  $('keys').scrollIntoView();
+// The error of the user's own request stays.
+function lookUpAfterSilence() {
+  const subject = opened;
+  if (seen.silentSince || !(subject?.unread instanceof Silence)) return;
+  return act(subject, showKey, () => lookUp(subject, subject.journey));
 }
 
-function find(event) {
+function submitFind(event) {
   event.preventDefault();
   const bucket = bytesOf(event.target.bucket.value || 'default');
   const key = bytesOf(event.target.key.value);
-  return key === '' || event.submitter?.id === 'find-prefix' ? searchKeys(bucket, key) : lookUp(bucket, key);
-}
-
-// ---- Keys with many siblings, of all nodes, page by page
-
-async function findCrowds() {
-  const button = $('crowds-find');
-  button.disabled = true;
-  const crowds = new Map();
-  const silent = [];
-  let records = 0;
-  for (const node of seen.status?.nodes ?? []) {
-    for (let cursor = ''; cursor !== null;) {
-      try {
-        const page = await call('siblings.page', `?least=2&node=${encodeURIComponent(node.name)}${cursor && `&cursor=${encodeURIComponent(cursor)}`}`);
-        for (const key of page.keys) {
-          const name = JSON.stringify([key.bucket_base64, key.key_base64]);
-          if ((crowds.get(name)?.siblings ?? 0) < key.siblings) crowds.set(name, key);
-        }
-        records += page.records;
-        cursor = page.cursor ?? null;
-        say($('crowds-far'), `${count(records)} records read`);
-      } catch (error) {
-        if (isDenied(error)) {
-          button.disabled = false;
-          return $('crowds').replaceChildren(whyNot(error));
-        }
-        silent.push(node.name);
-        cursor = null;
-      }
-    }
-  }
-  button.disabled = false;
-  const top = [...crowds.values()].sort((a, b) => b.siblings - a.siblings || b.bytes - a.bytes).slice(0, 20);
-  $('crowds').replaceChildren(
-    top.length ? h('ul', {class: 'list'}, top.map((key) => h('li', {}, keyButton(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
-      h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))) : h('p', {}, 'No key has siblings.'),
-    silent.length ? h('p', {class: 'wrong'}, `Incomplete: the scan failed on ${silent.join(', ')}.`) : '');
+  const isSearch = key === '' || event.submitter?.id === 'find-prefix';
+  if (isSearch) listing = null;
+  go(isSearch ? listAddress(bucket, key) : addressOf('keys', {bucket, key}));
 }

@@ -4,8 +4,9 @@
 const kDeliveredShownMs = 8000;
 
 // `rows`: by the name of each node that reported, a map from its peers' names to what it knows of them.
-// `roundTrips`, `delivered`: by pairKey. `why`: shown instead, if the user may not ask.
-const links = {rows: new Map(), canCut: false, roundTrips: new Map(), delivered: new Map(), why: null, askedAt: 0};
+// `roundTrips`, `delivered`: by pairKey. `why`: the error, if the user may not ask.
+// `tellCuts`: the nodes whose report includes their faults. `wereCut`: by pairKey, the links that have not worked since a cut.
+const links = {rows: new Map(), canCut: false, roundTrips: new Map(), delivered: new Map(), tellCuts: new Set(), wereCut: new Set(), why: null, askedAt: 0};
 
 const pairKey = (from, to) => JSON.stringify([from, to]);
 const nodeNames = () => ring.members.toSorted((a, b) => a.region.localeCompare(b.region) || byName(a, b)).map((member) => member.name);
@@ -16,19 +17,33 @@ const pairsOf = (names) => names.flatMap((one, i) => names.slice(i + 1).map((oth
 function originOf(name) {
   if (name === seen.status.said_by) return '';
   const {host, http} = seen.status.nodes.find((node) => node.name === name).doors;
-  return `${location.protocol}//${host}:${http}`;
+  return originAt(host, http);
 }
 
 // Makes a call that has a row for each member. In a test cluster, the rows of members that this node does
-// not reach come from those members themselves.
+// not reach come from those members themselves, whose whole answers are then in `otherSides`.
 async function callEverySide(path, first = seen.status.said_by) {
-  const answer = await ask(originOf(first) + path);
+  const answer = {...await ask(originOf(first) + path), otherSides: []};
   for (const {name} of answer.nodes) {
     if (!links.canCut || !answer.nodes.find((row) => row.name === name).error) continue;
     const far = await ask(originOf(name) + path, undefined, 1500).catch(() => ({nodes: []}));
+    if (far.nodes.length > 0) answer.otherSides.push(far);
     answer.nodes = answer.nodes.map((row) => (row.error && far.nodes.find((each) => each.name === row.name && !each.error)) || row);
   }
   return answer;
+}
+
+// Each side of a partition compares only the versions that it holds, so those of the other sides are appended.
+function withOtherSides(explained) {
+  const versions = explained.versions ?? [];
+  for (const side of explained.otherSides) {
+    const added = (side.versions ?? []).filter((version) => !versions.some((each) => each.dot === version.dot));
+    versions.push(...added.map((version, i) => ({...version, number: versions.length + i + 1})));
+  }
+  if (explained.otherSides.length === 0) return explained;
+  const alone = {older_than: [], newer_than: [], concurrent_with: [], replaced: false};
+  return {...explained, clock: null, converged: false, versions: versions.map((version) => ({...version, ...alone, isApart: versions.length > 1})),
+    verdict: ['The nodes do not all reach each other, so your browser has asked each side.']};
 }
 
 // The versions of a key are compared best by a node that reaches all others.
@@ -36,7 +51,7 @@ function explainKey(bucket, key) {
   const reachesAll = (name) => nodeNames().every((other) => other === name || ['up', 'relayed'].includes(linkBetween(name, other).state));
   const path = `/admin/v1/key.explain${keyQuery(bucket, key)}`;
   const best = links.canCut && [seen.status.said_by, ...links.rows.keys()].find(reachesAll);
-  return best && originOf(best) ? callEverySide(path, best).catch(() => callEverySide(path)) : callEverySide(path);
+  return (best && originOf(best) ? callEverySide(path, best).catch(() => callEverySide(path)) : callEverySide(path)).then(withOtherSides);
 }
 
 function waitingHints() {
@@ -53,6 +68,13 @@ function noteLinks(nodes) {
   const before = waitingHints();
   links.rows = new Map(nodes.filter((node) => !node.error).map((node) => [node.name, new Map(node.peers.map((peer) => [peer.name, peer]))]));
   links.canCut = nodes.some((node) => node.name === seen.status.said_by && node.fault_injection);
+  links.tellCuts = new Set(nodes.filter((node) => node.fault_injection).map((node) => node.name));
+  for (const {one, other, isCut, state} of allLinks()) {
+    for (const key of [pairKey(one, other), pairKey(other, one)]) {
+      if (isCut) links.wereCut.add(key);
+      else if (state === 'up' && isKnownUncut(one, other)) links.wereCut.delete(key);
+    }
+  }
   for (const {from, to} of before) {
     if (links.rows.has(from)) links.delivered.set(pairKey(from, to), {from, to, at: Date.now()});
   }
@@ -75,19 +97,23 @@ async function loadLinks() {
     Object.assign(links, {askedAt, why: null});
   } catch (error) {
     if (error instanceof Silence) return;
-    Object.assign(links, {rows: new Map(), canCut: false, why: whyNot(error)});
+    Object.assign(links, {rows: new Map(), canCut: false, why: error});
   }
   showNetwork();
   showCart();
 }
 
-// `state`: up, relayed, broken, or lost if one end does not answer, which may be down.
+// Either end may hold the rule of a cut, so both must have reported.
+const isKnownUncut = (one, other) => [[one, other], [other, one]].every(([from, to]) => links.tellCuts.has(from) && !links.rows.get(from)?.get(to)?.cut);
+
+// `state`: up, relayed, broken, healing, or lost if one end does not answer, which may be down.
 function linkBetween(one, other) {
   const views = [links.rows.get(one)?.get(other), links.rows.get(other)?.get(one)].filter(Boolean);
   const isCut = views.some((view) => view.cut);
   const relay = views.find((view) => view.relay)?.relay;
   const us = links.roundTrips.get(pairKey(one, other)) ?? links.roundTrips.get(pairKey(other, one)) ?? null;
   const works = views.length > 0 && views.every((view) => view.reachable);
+  if ((!works || relay) && links.wereCut.has(pairKey(one, other)) && isKnownUncut(one, other)) return {one, other, isCut, state: 'healing'};
   if (works && (relay || !isCut)) return {one, other, isCut, relay, us, state: relay ? 'relayed' : 'up'};
   return {one, other, isCut, state: isCut || (isRunning(one) && isRunning(other)) ? 'broken' : 'lost'};
 }
@@ -106,8 +132,13 @@ async function changeFaultRules(name, change) {
     throw error instanceof Silence ? unreachableFromBrowser(name) : error;
   }
 }
-const unreachableFromBrowser = (name) => new Error(`This browser does not reach ${name} at ${originOf(name) || location.origin}. ` +
-  'The node must run with --enable-fault-injection, and the console must be open at a member\'s own address.');
+
+// The node's own address may be closed to this browser, but only if the node runs.
+function unreachableFromBrowser(name) {
+  if (!originOf(name) || !isRunning(name)) return new Silence(`${name} is not responding.`);
+  return new Silence(`This browser gets no answer from ${name} at ${originOf(name)}. If it is running, it needs --enable-fault-injection, ` +
+    'and the console must be open at a member\'s own address.');
+}
 
 // Each cut is one rule, on the console's own node if that is an end of the link.
 async function cutLinks(side, others, allowsRelay) {

@@ -11,7 +11,8 @@ const along = ([ax, ay], [bx, by], share) => [ax + (bx - ax) * share, ay + (by -
 const crossAt = ([x, y]) => svg('path', {class: 'break', d: `M${x - 5} ${y - 5}l10 10m0-10l-10 10`});
 
 function sayLink({one, other, state, relay, isCut}) {
-  const how = {up: 'works', relayed: `is broken, and ${relay} relays its messages`, broken: 'is broken', lost: `is lost, because ${isRunning(one) ? other : one} is down or cut off`}[state];
+  const how = {up: 'works', relayed: `is broken, and ${relay} relays its messages`, broken: 'is broken', healing: 'is healed, and the nodes are reconnecting',
+    lost: `is lost, because ${isRunning(one) ? other : one} is down or cut off`}[state];
   return `The link between ${one} and ${other} ${how}${isCut ? ' (cut by fault injection)' : ''}.`;
 }
 
@@ -19,8 +20,10 @@ function drawLink(link, from, to, {hasLabel, onclick}) {
   const d = `M${from}L${to}`;
   // Not the middle, where the diagonals of an even number of nodes meet.
   const [x, y] = along(from, to, 0.42);
-  const text = link.state === 'relayed' ? `via ${link.relay}` : hasLabel && link.state === 'up' && link.us !== null && took(link.us);
-  return svg('g', {class: `wire ${link.state}${onclick ? ' clickable' : ''}`, onclick: onclick && (() => onclick(link))},
+  const text = link.state === 'relayed' ? `via ${link.relay}` : link.state === 'healing' ? 'reconnecting' :
+    hasLabel && link.state === 'up' && link.us !== null && took(link.us);
+  const isClickable = onclick && (link.isCut || link.state === 'up' || link.state === 'relayed');
+  return svg('g', {class: `wire ${link.state}${isClickable ? ' clickable' : ''}`, onclick: isClickable ? () => onclick(link) : null},
     svg('title', {}, sayLink(link)), svg('path', {class: 'target', d}), svg('path', {class: 'line', d}),
     link.state === 'broken' && crossAt([x, y]), text && svg('text', {x, y: y + 4}, text));
 }
@@ -73,6 +76,7 @@ function gossipNote(name) {
 function matrixCell(from, to) {
   const view = links.rows.get(from)?.get(to);
   if (!view) return from === to ? ['self', ''] : ['unknown', '?'];
+  if (linkBetween(from, to).state === 'healing') return ['half', 'healed'];
   if (view.gossip === 'unknown') return ['unknown', '?'];
   if (view.gossip !== 'alive') return [view.gossip === 'suspect' ? 'half' : 'gone', view.gossip];
   if (!view.reachable) return ['gone', 'no link'];
@@ -94,18 +98,17 @@ function linkMatrix(names, cells) {
 // While a link is broken, this begins with the first sentence of the status, so that both have the same words.
 function sayNetwork(all) {
   const failed = all.filter((link) => link.state !== 'up');
+  if (whyLost()) return whyLost();
+  if (failed.length > 1 && failed.every((link) => link.state === 'healing')) return `${failed.length} links are healed, and the nodes are reconnecting.`;
   if (failed.length === 0) return all.length === 0 ? 'This node is the only member.' : 'Every node reaches every other node.';
-  if (seen.status.verdict === 'safe') return sayLink(failed[0]) + (failed[0].isCut ? ' The nodes notice when they next use it, so read or write a key.' : '');
+  if (seen.status.verdict === 'safe' || failed.every((link) => link.state === 'healing')) return sayLink(failed[0]) + (failed[0].isCut ? ' The nodes notice when they next use it, so read or write a key.' : '');
   const running = seen.status.nodes.filter((node) => stateOf(node) === 'gone' && links.rows.has(node.name)).map((node) => node.name);
   return $('headline').textContent.split(/(?<=\.) /)[0] +
     (running.length > 0 ? ` That is all that ${seen.status.said_by} can know. Your browser reaches ${listed(running)}, so it is a partition.` : '');
 }
 
-async function changeLinks(change) {
-  $('link-error').replaceChildren();
-  await change().catch((error) => $('link-error').replaceChildren(whyNot(error)));
-  await loadLinks();
-}
+const linkChange = {};
+const changeLinks = (change) => act(linkChange, () => patch($('link-error'), linkChange.error && whyNot(linkChange.error)), () => change().finally(loadLinks));
 
 function toggleLink({one, other, isCut}) {
   return changeLinks(() => (isCut ? healLinks((...ends) => ends.includes(one) && ends.includes(other)) : cutLinks([one], [other], $('cut').relay.checked)));
@@ -123,14 +126,14 @@ function showCutForm(names, all) {
   form.hidden = !links.canCut || names.length < 2;
   render(form.one, names, () => names.map((name) => h('option', {value: name}, name)));
   render(form.other, names, () => [h('option', {value: ''}, 'all other nodes'), names.map((name) => h('option', {value: name}, name))]);
-  $('heal').disabled = !all.some((link) => link.isCut);
+  $('heal').setAttribute('aria-disabled', String(!all.some((link) => link.isCut)));
 }
 
 // On the ring of partitions, only broken links between nodes that the verdict counts as up.
 function showBrokenLinks(all) {
   if (!$('broken')) return;
   const up = seen.status.nodes.filter((node) => stateOf(node) !== 'gone').map((node) => node.name);
-  const broken = up.length > kDrawnNodesMax ? [] : all.filter((link) => ['broken', 'relayed'].includes(link.state) && up.includes(link.one) && up.includes(link.other));
+  const broken = up.length > kDrawnNodesMax ? [] : all.filter((link) => ['broken', 'relayed', 'healing'].includes(link.state) && up.includes(link.one) && up.includes(link.other));
   render($('broken'), broken.map(sayLink), () =>
     broken.map((link) => drawLink(link, at(angleOf(link.one), kStation), at(angleOf(link.other), kStation), {})));
 }
@@ -153,11 +156,11 @@ function showNetwork() {
   showBrokenLinks(all);
   showHints(arrows);
   say($('network-state'), links.why ? '' : sayNetwork(all));
-  if (links.why) return instead($('network'), links.why);
+  if (links.why) return patch($('network'), whyNot(links.why));
   const cells = names.map((from) => names.map((to) => matrixCell(from, to)));
   render($('network'), [all, arrows, cells, links.canCut], () => names.length > 1 && [
     names.length <= kDrawnNodesMax && h('figure', {}, drawNetwork(names, {arrows: arrows.slice(0, kDrawnArrowsMax), noteOf: gossipNote, onLink: links.canCut && toggleLink, hasRoundTrips: true}),
       h('figcaption', {}, arrows.length > 0 && `Arrows count waiting hints${arrows.length > kDrawnArrowsMax ? ', for the largest pairs only' : ''}. `, links.canCut && 'Click a link to cut or heal it.')),
     h('figure', {}, linkMatrix(names, cells), h('figcaption', {}, 'Each row is one node\'s view of the others. ',
-      names.length > kDrawnNodesMax ? '× is dead or without a link, ! is suspect or relayed. Point at a cell for its round trip.' : 'A time also means alive: it is the round trip of recent reads.'))]);
+      names.length > kDrawnNodesMax ? '× is dead or without a link, ! is suspect, relayed or reconnecting. Point at a cell for its round trip.' : 'A time also means alive: it is the round trip of recent reads.'))]);
 }

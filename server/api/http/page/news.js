@@ -3,7 +3,7 @@
 function showMoves() {
   const tasks = seen.tasks;
   if (!tasks) return;
-  if (tasks.why) return $('moving').replaceChildren(tasks.why), say($('moves'), '');
+  if (tasks.why) return patch($('moving'), whyNot(tasks.why)), say($('moves'), '');
   const {receivers, handing_over: handing} = tasks.transfers;
   const others = tasks.tasks.filter((task) => !['transfer', 'handover'].includes(task.kind));
   const news = others.filter((task) => !task.recurs);
@@ -21,7 +21,7 @@ function showMoves() {
       (to.background_percent < 100 ? `; throttled to ${to.background_percent} % to protect client latency` : ''))),
     ...others.map((task) => (task.total ? bar(task.task, task.done, task.total, task.progress) :
       h('li', {}, h('span', {}, task.task), h('small', {}, task.waits ? `waiting for ${task.for}; ${task.progress}` : task.progress))))];
-  $('moving').replaceChildren(...(rows.length ? [h('ul', {class: 'bars'}, rows)] : []));
+  patch($('moving'), rows.length > 0 && h('ul', {class: 'bars'}, rows));
   showFlows(tasks.transfers);
 }
 
@@ -40,7 +40,7 @@ function notice(before, status) {
     const old = then.get(node.name);
     if (!old) note(`${node.name} joined`);
     else if (node.error && !old.error) note(`${node.name} stopped responding${node.up ? ` to ${status.said_by}` : ''}`);
-    else if (old.error && !node.error && node.uptime_seconds > 10) note(`${node.name} is responding again`);
+    else if (old.error && !node.error && node.uptime_seconds > 10) note(`${node.name} responded again`);
   }
   const now = new Set(status.nodes.map((node) => node.name));
   for (const name of then.keys()) if (!now.has(name)) note(`${name} left the cluster`);
@@ -48,7 +48,7 @@ function notice(before, status) {
   noticed.splice(0, noticed.length - 100);
 }
 
-const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets', 'record/restores': 'the list of restores', 'record/loss_list': 'the list of removed nodes', 'record/lost_zones': 'the list of lost zones'}[name] ?? name.replace('/', ' '));
+const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets', 'record/restores': 'the list of restores', 'record/loss_list': 'the list of removed nodes', 'record/lost_zones': 'the list of lost zones'}[name] ?? name.replace(/\/(.*)/s, (_, own) => ` ${readable(bytesOf(own))}`));
 // The nodes add replicas_before to a change that moves data, and the others to one of a table.
 const isInternalSetting = (name) => ['replicas_before', 'table_ids', 'default_undo_hours'].includes(name);
 
@@ -69,11 +69,33 @@ function starts(nodes) {
   return found.map(({at, names}) => ({at, text: `${names.length > 5 ? plural(names.length, 'member') : names.sort().join(', ').replace(/, ([^,]*)$/, ' and $1')} started`}));
 }
 
+// The nodes' own `events`, oldest first. An outage that has ended is one line, with the time of the recovery.
+function reportedEvents(events) {
+  const lines = [];
+  const outages = new Map();
+  for (const {at_ms: at, kind, node, text, by} of events) {
+    const outage = outages.get(node);
+    for (const name of [node, ...by]) knownNames.add(name);
+    if (kind === 'dead' || kind === 'stopped') {
+      if (outage) continue;
+      const others = by.length > 3 ? plural(by.length, 'member') : listed(by);
+      outages.set(node, kind === 'dead' ? {at, text: `${others} lost contact with ${node}`, cause: `${others} had lost contact with it`} :
+        {at, text: `${node} stopped`, cause: 'it had stopped'});
+      lines.push(outages.get(node));
+    } else if (outage && ['back', 'started', 'recovered'].includes(kind)) {
+      Object.assign(outage, {at, text: `${node} came back${kind === 'recovered' ? ' from a crash' : ''}, ${lasting((at - outage.at) / 1000)} after ${outage.cause}`});
+      outages.delete(node);
+    } else if (kind !== 'back' && kind !== 'started') {
+      lines.push({at, text: `${node} ${text}`});
+    }
+  }
+  return lines;
+}
+
 function showEvents(status) {
   const today = new Date().toDateString();
   const when = (ms) => (new Date(ms).toDateString() === today ? clockTime(ms).slice(0, 5) : new Date(ms).toLocaleDateString('sv'));
-  const noted = (seen.events?.events ?? []).filter((event) => !['started', 'recovered', 'back'].includes(event.kind))
-    .map((event) => ({at: event.at_ms, text: `${event.node} ${event.text}`}));
+  const noted = reportedEvents(seen.events?.events ?? []);
   const events = [...noticed, ...noted, ...decided, ...starts(status.nodes)].filter((event) => seen.at - event.at < 30 * kDay).sort((a, b) => b.at - a.at).slice(0, kEventsMax)
     .map(({at, text}) => [when(at), sentence(text)]);
   render($('events'), events, () => events.map(([time, text]) => h('li', {}, h('time', {}, time), text)));

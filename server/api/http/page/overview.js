@@ -1,11 +1,14 @@
 // ---- The three answers, the nodes, and the doctor
 
-const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, recovery: null, silentSince: 0};
+const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, recovery: null, silentSince: 0, refusal: null};
+// Of all nodes that the page has heard of, also former and future members.
+const knownNames = new Set();
 
 // A node that others reach is well, as in the status: the fault is the link's.
 const stateOf = (node) => (node.error ? (node.up ? 'well' : 'gone') : node.ready && !damageOf(node) ? 'well' : 'half');
 const damageOf = (node) => node.counters?.now_damaged_partitions ?? 0;
 function sayState(node) {
+  if (whyLost()) return 'unknown';
   if (node.error) return node.up ? `up, but did not answer ${seen.status.said_by}` : 'down or cut off';
   const more = node.standing ? `, ${node.standing}` : '';
   if (!node.ready) return `not ready${more}`;
@@ -17,11 +20,12 @@ function sayState(node) {
 // A node's name stays as it is, and so does a command.
 function sentence(text) {
   const first = /^[^\s,:]*/.exec(text)[0];
-  const isName = first === 'eddyctl' || ring.members.some((member) => member.name === first);
+  const isName = first === 'eddyctl' || knownNames.has(first) || /\d/.test(first);
   return (isName ? text : text.charAt(0).toUpperCase() + text.slice(1)) + (/[.!?]$/.test(text) ? '' : '.');
 }
 
 function showSafety(status) {
+  if (whyLost()) return;
   // The headline begins with the verdict: "Degraded: n3 is down. ..."
   const [, word, rest] = /^([a-z ]{1,20})[:,] (.*)/is.exec(status.headline) ?? ['', status.verdict, status.headline];
   say($('verdict'), word.charAt(0).toUpperCase() + word.slice(1).toLowerCase() + '.');
@@ -81,7 +85,7 @@ function slowest(operation) {
 // ---- The nodes
 
 const rows = new Map();
-const kLabels = {state: '', zone: '', rate: 'requests/s', reads: 'read p99', writes: 'write p99', records: 'records', data: 'data', share: 'of replicas', disk: 'disk free', memory: 'memory', up: 'uptime'};
+const kLabels = {state: '', zone: '', rate: 'requests/s', reads: 'read p99', writes: 'write p99', data: 'data', share: 'of replicas', disk: 'disk free', memory: 'memory', up: 'uptime'};
 const kColumns = Object.keys(kLabels);
 // Until a column is chosen, those that are not well come first.
 const sorting = {by: null, down: false};
@@ -112,7 +116,7 @@ function figuresOf(node, replicas) {
   if (node.software === 'an older version') return {name: node.name, zone, share, state: 2};
   return {
     name: node.name, zone, share, state: stateOf(node) === 'well' ? 2 : 1, rate: perSecond(10, kOperations, [node.name]),
-    reads: quantileOf('get'), writes: quantileOf('put'), records: node.keys_estimate, data: node.data_bytes,
+    reads: quantileOf('get'), writes: quantileOf('put'), data: node.data_bytes,
     disk: node.disk ? node.counters.now_disk_free_percent : null, memory: node.resident_bytes, up: node.uptime_seconds};
 }
 function compareNodes(a, b) {
@@ -154,14 +158,14 @@ function showNodes(status) {
     button.setAttribute('aria-pressed', String(ring.held === node.name));
     const shown = {
       state: sayState(node), zone: figures.zone || '–', rate: known(figures.rate, rate), reads: known(figures.reads, took),
-      writes: known(figures.writes, took), records: known(figures.records, count), data: known(figures.data, bytes),
+      writes: known(figures.writes, took), data: known(figures.data, bytes),
       share: known(figures.share, percent), disk: known(figures.disk, (free) => `${free.toFixed(0)} %`),
       memory: known(figures.memory, bytes), up: known(figures.up, lasting)};
     for (const column of kColumns) say(cells[column], shown[column]);
   }
   const wanted = sorted.map((node) => rows.get(node.name).row);
   if (wanted.some((row, i) => $('members').children[i] !== row) || $('members').children.length !== wanted.length) {
-    $('members').replaceChildren(...wanted);
+    keepingFocus($('members'), () => $('members').replaceChildren(...wanted));
   }
 }
 
@@ -174,8 +178,8 @@ function showEye(status) {
   const machinesOf = (members) => new Set(members.map((each) => each.name.replace(/\.core\d+$/, ''))).size;
   const machines = machinesOf(status.nodes);
   const well = machines - machinesOf(status.nodes.filter((each) => stateOf(each) !== 'well'));
-  const inside = node ?
-    [['b', node.name], ['span', sayState(node)], ['span', node.error ? '' : `${rate(asked)} requests/s`], ['span', node.error ? '' : `${count(node.keys_estimate)} records`]] :
+  const inside = whyLost() ? [['b', '?'], ['span', 'state unknown']] : node ?
+    [['b', node.name], ['span', sayState(node)], ['span', node.error ? '' : `${rate(asked)} requests/s`], ['span', node.error ? '' : `${bytes(node.data_bytes)} of data`]] :
     [['b', `${well} of ${machines}`], ['span', machines === 1 ? 'node healthy' : 'nodes healthy'],
       ['span', asked === null ? '' : `${rate(asked)} requests/s`]];
   render($('eye'), inside, () => inside.filter((part) => part[1]).map(([kind, text]) => h(kind, {}, text)));
@@ -193,7 +197,7 @@ function showEye(status) {
 function showDoctor() {
   const doctor = seen.doctor;
   if (!doctor) return;
-  if (doctor.why) return instead($('findings'), doctor.why), say($('doctor-sum'), '');
+  if (doctor.why) return patch($('findings'), whyNot(doctor.why)), say($('doctor-sum'), '');
   say($('doctor-sum'), doctor.problems + doctor.warnings === 0 ? 'no problems found' :
     [doctor.problems && plural(doctor.problems, 'problem'), doctor.warnings && plural(doctor.warnings, 'warning')].filter(Boolean).join(', '));
   render($('findings'), doctor, () => {

@@ -8,12 +8,12 @@ function showIcon(verdict) {
 
 function showPicture() {
   const status = seen.status;
-  const silent = seen.silentSince > 0;
-  document.documentElement.classList.toggle('silent', silent);
-  if (!status) return say($('picture'), silent ? `This node has not responded since ${clockTime(seen.silentSince)}` : 'Connecting');
-  say($('picture'), silent ? `${status.said_by} has not responded since ${clockTime(seen.silentSince)}. The data below is out of date.` : `live from ${status.said_by}`);
-  document.title = silent ? `${status.cluster}: not responding` : `${status.cluster}: ${$('verdict').textContent.replace('.', '').toLowerCase()}`;
-  showIcon(silent ? 'silent' : status.verdict);
+  const isLost = whyLost() !== null;
+  showLost();
+  say($('picture'), !status ? 'Connecting' : seen.silentSince ? `last heard from ${status.said_by}` : `live from ${status.said_by}`);
+  if (!status) return;
+  document.title = `${status.cluster}: ${$('verdict').textContent.replace('.', '').toLowerCase()}`;
+  showIcon(isLost ? 'silent' : status.verdict);
 }
 
 // Who owns which partition changes with the layout alone.
@@ -25,36 +25,37 @@ async function lookAtRing(status) {
   ring.partitions = said.partitions;
   ring.owners = said.owners.map((index) => said.members[index].name);
   ring.members = status.nodes.map((node) => ({name: node.name, region: node.region, zone: placeOf(status, node)}));
+  ring.consoles = said.members;
   layoutSeen = version;
-  lookAtLayout();
 }
 
+const summaryOfSeen = () => JSON.stringify([seen.silentSince > 0, seen.status?.verdict, seen.status?.layout_version, seen.status?.nodes.map(stateOf)]);
+
 every(() => (seen.silentSince ? 3 : 2), async () => {
+  const before = summaryOfSeen();
+  const isFirst = !seen.status;
   try {
     const status = await call('cluster.status');
-    const before = seen.status;
+    await lookAtRing(status);
+    for (const name of [status.said_by, ...status.nodes.map((node) => node.name)]) knownNames.add(name);
     notice(seen.status, status);
     noteRequests(Date.now(), status.nodes);
     noteResources(Date.now(), status.nodes);
     noteRepairs(Date.now(), status.nodes);
-    await lookAtRing(status);
-    Object.assign(seen, {status, at: Date.now(), silentSince: 0});
+    Object.assign(seen, {status, at: Date.now(), silentSince: 0, refusal: null});
     say($('cluster'), status.cluster);
-    showAll();
-    showTraffic();
-    if (links.rows.size > 0) showNetwork();
-    if ($('table-list').shownOf) showTables();
-    const summary = (of) => JSON.stringify([of?.verdict, of?.nodes.map(stateOf)]);
-    if (summary(before) !== summary(status)) for (const turn of turns.slice(1)) take(turn);
   } catch (error) {
-    if (error instanceof Refusal) {
-      $('login').hidden = false;
-      instead($('advice'), whyNot(error));
-    } else {
-      seen.silentSince ||= seen.at || Date.now();
-    }
+    seen.silentSince ||= seen.at || Date.now();
+    seen.refusal = error instanceof Refusal ? error : null;
   }
+  showAll();
   showPicture();
+  if (links.rows.size > 0) showNetwork();
+  if (seen.silentSince) return;
+  showTraffic();
+  if ($('table-list').shownOf) showTables();
+  if (isFirst) followAddresses();
+  if (before !== summaryOfSeen()) for (const turn of turns.slice(1)) take(turn);
 });
 
 const kept = (name, what, show) => async () => {
@@ -62,14 +63,14 @@ const kept = (name, what, show) => async () => {
     seen[name] = await call(what);
   } catch (error) {
     if (error instanceof Silence && seen[name]) return;
-    seen[name] = {why: whyNot(error)};
+    seen[name] = {why: error};
   }
   show();
 };
 every(() => (links.why ? 20 : ring.members.length > kDrawnNodesMax ? 5 : 2), loadLinks);
 every(() => 2, refreshCart);
 every(() => (seen.tasks?.transfers?.moving ? 2 : 6), kept('tasks', 'cluster.tasks', showMoves));
-every(() => 20, kept('events', 'cluster.events', () => {}));
+every(() => 10, kept('events', 'cluster.events', showAll));
 every(() => 20, kept('doctor', 'cluster.doctor', showDoctor));
 every(() => 20, kept('recovery', 'cluster.recovery', showAll));
 every(() => 20, kept('repair', 'cluster.repair', () => {
@@ -82,10 +83,13 @@ every(() => 10, loadSlowLog);
 every(() => 30, loadNodeCounts);
 every(() => 600, countBucketsIfCheap);
 every(() => (isBackfilling() ? 2 : 30), loadTables);
-every(() => 30, async () => {
-  await lookAtLayout();
-  await lookAtSettings();
-});
+every(() => (staging.unread && isDenied(staging.unread) ? 30 : 3), () => staging.busy || lookAtLayout());
+every(() => 10, () => Promise.all([lookAtSettings(), editor?.busy || describeBucket()]));
+every(() => 10, lookUpAfterSilence);
+
+views.set('keys', {place: 'keys', open: openKeys});
+views.set('tables', {place: 'table-items', open: openTable});
+views.set('settings', {place: 'choose-bucket', open: openEditor});
 
 // ---- Light or dark: as the machine has it, until somebody says otherwise
 
@@ -106,12 +110,16 @@ $('login').addEventListener('click', () => {
 $('who-form').addEventListener('submit', logIn);
 $('who-not').addEventListener('click', () => $('who').close());
 for (const head of document.querySelectorAll('th[data-by]')) head.addEventListener('click', () => orderBy(head.dataset.by));
-$('find').addEventListener('submit', find);
+$('find').addEventListener('submit', submitFind);
 $('cut').addEventListener('submit', submitCut);
 $('heal').addEventListener('click', () => changeLinks(healLinks));
 $('cart-next').addEventListener('click', advanceCart);
 $('cart-stop').addEventListener('click', stopCart);
-$('crowds-find').addEventListener('click', findCrowds);
+$('crowds-find').addEventListener('click', () => act(crowdScan, showCrowds, scanCrowds));
+$('choose-bucket').addEventListener('submit', (event) => {
+  event.preventDefault();
+  go(settingsAddress(bytesOf(event.target.bucket.value.trim())));
+});
 $('count-buckets').addEventListener('click', toggleCount);
 $('table-filter').addEventListener('submit', (event) => {
   event.preventDefault();

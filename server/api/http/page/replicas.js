@@ -20,8 +20,8 @@ async function fallbacksOf(explained) {
 
 function excerpt(sibling) {
   if (!hasValue(sibling)) return h('span', {class: 'quiet'}, `a value of ${bytes(sibling.bytes)}`);
-  const text = readable(bytesIn(sibling, 'value'));
-  return h('code', {class: 'value'}, text.slice(0, kExcerptCharactersMax), (sibling.value_truncated || text.length > kExcerptCharactersMax) && '…');
+  const text = [...readable(bytesIn(sibling, 'value'))];
+  return h('code', {class: 'value'}, text.slice(0, kExcerptCharactersMax).join(''), (sibling.value_truncated || text.length > kExcerptCharactersMax) && '…');
 }
 
 function holds(record) {
@@ -80,6 +80,7 @@ function showReplicas(bucket, key, explained, fallbacks) {
 }
 
 function sayRelations(version) {
+  if (version.isApart) return 'not compared across the partition';
   const numbers = (list) => listed(list.map((number) => `#${number}`));
   return [['older than', version.older_than], ['newer than', version.newer_than], ['concurrent with', version.concurrent_with]]
     .filter(([, list]) => list.length > 0).map(([words, list]) => (list.length > 4 ? `${words} ${list.length} others` : `${words} ${numbers(list)}`)).join('; ') || 'the only version';
@@ -95,14 +96,11 @@ function versionCard(version, {content = excerpt(version), clock = `${version.wr
     h('p', {}, h('code', {}, clock)), relation && h('p', {class: 'relation'}, relation));
 }
 
-// `siblings`: of a read, whose values are shown in full.
-function showVersions({versions, versions_left_out: leftOut, clock}, siblings = []) {
-  const contentOf = (version) => {
-    const sibling = siblings.find((each) => each.dot === version.dot);
-    return sibling && showBytes(sibling);
-  };
-  return h('div', {class: 'versions'}, h('ol', {}, versions.map((version) => versionCard(version, {content: contentOf(version)}))),
+// `contentOf(version)`: what to show in place of the beginning of its value, if anything.
+function showVersions({versions, versions_left_out: leftOut, clock, nodes}, contentOf = () => undefined) {
+  const relation = versions.length === 1 && nodes.some((node) => node.error) ? 'the only version on the nodes that answered' : undefined;
+  return h('div', {class: 'versions'}, h('ol', {}, versions.map((version) => versionCard(version, {content: contentOf(version), relation}))),
     h('p', {class: 'quiet'}, leftOut > 0 && `${plural(leftOut, 'more version is', 'more versions are')} not shown. `,
-      'A version is named by the node that coordinated its write, and that node\'s counter. The key\'s vector clock, ',
-      h('code', {}, clockText(clock)), ', has the highest counter of each writer.'));
+      'A version is named by the node that coordinated its write, and that node\'s counter.',
+      clock && [' The key\'s vector clock, ', h('code', {}, clockText(clock)), ', has the highest counter of each writer.']));
 }

@@ -1,8 +1,8 @@
-// ---- The form below a key that was looked up: read or write it with a chosen quorum
+// ---- The requests for the open key: read, write or delete it with a chosen quorum
 
-// What a write must know of the read that it replaces. Only plain values can be written here.
+// Only plain values can be written here. A text field would change the line ends of others.
 const isPlainRead = (read) => read.siblings.every((sibling) => !sibling.type);
-const mergeable = (read) => read.siblings.length > 1 && read.siblings.every((sibling) => typeof sibling.value === 'string' && !sibling.type);
+const isEditable = (read) => isPlainRead(read) && read.siblings.every((sibling) => typeof sibling.value === 'string' && !sibling.value.includes('\r'));
 
 // A merged value lives as long as the longest-lived sibling.
 function remainingTtlMs({siblings}) {
@@ -10,39 +10,60 @@ function remainingTtlMs({siblings}) {
   return Math.max(1, Math.max(...siblings.map((sibling) => sibling.expires_at_ms)) - Date.now());
 }
 
-function beginMerge(read) {
+function beginEdit(read) {
   const form = $('write');
   form.value.value = [...new Set(read.siblings.map((sibling) => sibling.value))].join('\n');
   form.replaces.checked = true;
   form.value.focus();
 }
 
-// `read`: the reply that the page shows, or null. `last`: the previous request, whose choices are kept.
-function requestForms({bucket, key, read, explained, last}) {
-  const choice = (name, label, options, chosen) => h('label', {}, label, h('select', {name},
-    options.map(([value, text]) => h('option', {value, selected: String(value) === String(chosen)}, text))));
-  const quorums = [['', 'default'], ...Array.from({length: explained?.n ?? 3}, (_, i) => [i + 1, i + 1])];
-  const through = () => links.canCut && choice('via', 'through', nodeNames().map((name) => [name, name]), last?.via ?? seen.status.said_by);
-  const submit = (more) => async (event) => {
-    event.preventDefault();
-    const form = event.target;
-    if ($('found').hasAttribute('aria-busy')) return;
-    const search = ++latestSearch;
-    $('found').setAttribute('aria-busy', 'true');
-    const journey = await tracedRequest({bucket, key, via: form.via?.value ?? seen.status.said_by, quorum: Number(form.quorum.value) || null, ...more(form)});
-    if (search !== latestSearch) return;
-    await lookUp(bucket, key, journey);
-    $(form.id)?.querySelector('button').focus();
+// `form`: the one that chooses the quorum and the node, if any. `more`: the rest of the request.
+function sendForKey(subject, form, more) {
+  const {bucket, key} = subject;
+  return act(subject, showKey, async () => {
+    const via = form?.via?.value ?? seen.status.said_by;
+    const journey = await tracedRequest({bucket, key, via, quorum: Number(form?.quorum.value) || null, ...more});
+    if (!journey.error && more.value && form.value.value === more.value) form.value.value = '';
+    await lookUp(subject, journey);
+  });
+}
+
+// The delete carries the context of the read, so it spares what others have written since.
+function keyActions(subject) {
+  const {read, hasConflict, asksToDelete, key} = subject;
+  const confirm = (isAsked) => () => {
+    subject.asksToDelete = isAsked;
+    showKey();
   };
-  const written = (form) => ({value: form.value.value, ...(form.replaces.checked && {context: read.context, ttlMs: remainingTtlMs(read)})});
-  const lastWasRead = last?.value === undefined;
-  const isCollection = (read && !isPlainRead(read)) || explained?.nodes.some((node) => node.record?.type);
-  return h('div', {class: 'requests'},
+  const remove = () => sendForKey(subject, null, {value: null, context: read.context});
+  const canEdit = isEditable(read) && !isCollection(subject) && (hasConflict || read.siblings.length === 1);
+  return [
+    h('p', {class: 'line'}, canEdit && action(hasConflict ? 'Merge the siblings' : 'Edit', () => beginEdit(read), {id: 'merge'}),
+      action('Delete…', confirm(!asksToDelete), {id: 'delete', 'aria-expanded': String(asksToDelete)})),
+    asksToDelete && h('div', {class: 'plan'}, h('p', {}, 'Delete ', h('code', {}, readable(key)), ` in bucket ${readable(subject.bucket)}?`),
+      h('p', {class: 'line'}, action('Delete the key', remove, {id: 'delete-now', class: 'danger'}), action('Cancel', confirm(false), {class: 'plain'})))];
+}
+
+const isCollection = ({read, explained}) => (read && !isPlainRead(read)) || (read?.siblings.length !== 0 && explained?.nodes.some((node) => node.record?.type));
+
+function requestForms(subject) {
+  const {bucket, key, replaced} = subject;
+  const choice = (name, label, options, usual) => h('label', {}, label, h('select', {name},
+    options.map(([value, text]) => h('option', {value, selected: value === usual}, text))));
+  subject.n = subject.explained?.n ?? subject.n ?? 3;
+  const quorums = [['', 'default'], ...Array.from({length: subject.n}, (_, i) => [i + 1, i + 1])];
+  const through = () => links.canCut && choice('via', 'through', nodeNames().map((name) => [name, name]), seen.status.said_by);
+  const submit = (more) => (event) => {
+    event.preventDefault();
+    sendForKey(subject, event.target, more(event.target));
+  };
+  const written = (form) => ({value: form.value.value, ...(form.replaces.checked && replaced && {context: replaced.context, ttlMs: remainingTtlMs(replaced)})});
+  return h('div', {class: 'requests', 'data-key': addressOf('keys', {bucket, key})},
     h('h3', {}, 'Send a request and watch it'),
-    h('form', {id: 'read', class: 'line', onsubmit: submit(() => ({}))}, h('button', {}, 'Read'), choice('quorum', 'R', quorums, lastWasRead && last?.quorum), through()),
-    !isCollection && h('form', {id: 'write', class: 'line', onsubmit: submit(written)},
+    h('form', {id: 'read', class: 'line', onsubmit: submit(() => ({}))}, h('button', {}, 'Read'), choice('quorum', 'R', quorums, ''), through()),
+    !isCollection(subject) && h('form', {id: 'write', class: 'line', onsubmit: submit(written)},
       h('label', {class: 'grow whole-row'}, 'Value', h('textarea', {name: 'value', rows: 2, required: true, spellcheck: 'false', autocapitalize: 'none'})),
-      h('button', {}, 'Write'), choice('quorum', 'W', quorums, !lastWasRead && last?.quorum), through(),
-      h('label', {}, h('input', {type: 'checkbox', name: 'replaces', checked: Boolean(read), disabled: !read}), 'Replace what was read'),
-      h('small', {class: 'whole-row'}, 'A write that replaces nothing becomes a sibling of the existing values.')));
+      h('button', {}, 'Write'), choice('quorum', 'W', quorums, ''), through(),
+      h('label', {'data-key': Boolean(replaced) && 'replaces'}, h('input', {type: 'checkbox', name: 'replaces', checked: Boolean(replaced), disabled: !replaced}), 'Replace what was read'),
+      h('small', {class: 'whole-row'}, 'A write that replaces nothing is concurrent with the existing values.')));
 }

@@ -10,7 +10,7 @@ const kStation = kOuter + 26;
 // More than this, and names stand only at those that are not well, or are pointed at.
 const kNamesMax = 16;
 
-const ring = {members: [], partitions: 0, owners: [], drawn: '', over: null, held: null, key: null, never: new Set()};
+const ring = {members: [], consoles: [], partitions: 0, owners: [], drawn: '', over: null, held: null, key: null, never: new Set()};
 
 const at = (angle, radius) => [kMiddle.x + radius * Math.sin(angle), kMiddle.y - radius * Math.cos(angle)];
 const point = (angle, radius) => at(angle, radius).map((each) => each.toFixed(2)).join(' ');

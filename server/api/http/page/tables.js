@@ -6,15 +6,14 @@ const kItemColumnsMax = 12;
 const kCellCharactersMax = 200;
 
 // `shown`: the descriptions of the first tables whose names contain the filter. `matching`: the number of all those.
-const tables = {shown: [], matching: 0};
+// `opened`: the parameters of the view of items.
+const tables = {shown: [], matching: 0, opened: null};
 
 const askTables = (operation, request) => retried(() =>
   ask('/', request, 10000, {'X-Amz-Target': `DynamoDB_20120810.${operation}`, 'Content-Type': 'application/x-amz-json-1.0'}));
 const indexesOf = (described) => [...described.GlobalSecondaryIndexes ?? [], ...described.LocalSecondaryIndexes ?? []];
 const keyNamesOf = (keyed) => keyed.KeySchema.map((key) => key.AttributeName);
 const keyTypeOf = (described, name) => described.AttributeDefinitions.find((each) => each.AttributeName === name).AttributeType;
-// Keeps all scripts, and escapes only what is invisible or reorders its neighbours.
-const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (each) => `\\u{${each.codePointAt(0).toString(16)}}`);
 const keysInWords = (described, keyed) => keyNamesOf(keyed).map((name) => `${visible(name)} (${keyTypeOf(described, name)})`).join(', ');
 const isBackfilling = () => tables.shown.some((described) => [described.EddyStream, ...indexesOf(described)].some((each) => each?.EddyBackfill));
 
@@ -27,7 +26,7 @@ async function loadTables() {
       names.push(...page.TableNames);
     }
   } catch (error) {
-    return instead($('table-list'), whyNot(error));
+    return patch($('table-list'), whyNot(error));
   }
   $('tables').hidden = $('tables-link').hidden = names.length === 0;
   $('table-filter').hidden = names.length <= kTablesShown && !$('table-filter').name_part.value;
@@ -48,7 +47,7 @@ function showTables() {
 }
 
 function tableRow(described) {
-  const opener = (name, index) => h('button', {type: 'button', class: 'plain key', title: 'Show its items', onclick: () => browseTable(described, index)}, name);
+  const opener = (name, index) => linkTo(addressOf('tables', {table: described.TableName, index: index?.IndexName}), {class: 'key', title: 'Show its items'}, name);
   const indexes = indexesOf(described).map((index) =>
     h('li', {}, opener(index.IndexName, index), ' ', h('small', {}, keysInWords(described, index)), index.EddyBackfill && backfillOf(index.EddyBackfill)));
   return [opener(described.TableName), keysInWords(described, described), described.EddyConsistency, count(described.ItemCount),
@@ -88,35 +87,51 @@ function attributeText(attribute, nested = false) {
 function itemsTable(items, keyNames) {
   const names = [...new Set([...keyNames, ...items.flatMap(Object.keys).sort()])];
   const own = names.slice(0, kItemColumnsMax);
-  const cell = (text) => h('span', {class: 'key'}, visible(text.slice(0, kCellCharactersMax)), text.length > kCellCharactersMax && '…');
+  const cell = (text) => (text.length <= kCellCharactersMax ? h('span', {class: 'key'}, visible(text, true)) :
+    h('details', {}, h('summary', {class: 'key'}, visible(text.slice(0, kCellCharactersMax / 2)), '…'), h('pre', {}, visible(text, true)), copyButton(text, 'Copy')));
   const others = (item) => attributeText({M: Object.fromEntries(Object.entries(item).filter(([name]) => !own.includes(name)))});
   const hasMore = names.length > own.length;
   return table([...own.map((name) => [cell(name), 'name']), ...(hasMore ? [['Other attributes', 'name']] : [])], items.map((item) =>
     [...own.map((name) => (Object.hasOwn(item, name) ? cell(attributeText(item[name])) : '')), ...(hasMore ? [cell(others(item))] : [])]));
 }
 
-// `partition`: only the items with this partition key. `after`: the last key of the previous page.
-async function browseTable(described, index, partition = '', after = undefined) {
-  const [partitionName] = keyNamesOf(index ?? described);
-  const request = {TableName: described.TableName, IndexName: index?.IndexName, Limit: kItemsPerPage, ExclusiveStartKey: after};
+// `parameters`: the `table`, and optionally an `index`, a `partition` key, and the last key of the previous page as `after`.
+async function readItems({table: name, index: indexName, partition, after}) {
+  const {Table: described} = await askTables('DescribeTable', {TableName: name});
+  const keyed = indexesOf(described).find((each) => each.IndexName === indexName) ?? described;
+  const [partitionName] = keyNamesOf(keyed);
+  const request = {TableName: name, IndexName: indexName, Limit: kItemsPerPage, ExclusiveStartKey: after && JSON.parse(textOf(after))};
   if (partition) {
     Object.assign(request, {KeyConditionExpression: '#p = :p', ExpressionAttributeNames: {'#p': partitionName},
-      ExpressionAttributeValues: {':p': {[keyTypeOf(described, partitionName)]: partition}}});
+      ExpressionAttributeValues: {':p': {[keyTypeOf(described, partitionName)]: textOf(partition)}}});
   }
-  const input = h('input', {name: 'partition', value: partition, spellcheck: 'false', autocapitalize: 'none', placeholder: 'empty shows all items'});
-  const result = h('div', {class: 'panel'}, h('p', {class: 'quiet'}, 'Reading'));
-  $('table-items').replaceChildren(h('h3', {}, `Items of ${described.TableName}${index ? `, by the index ${index.IndexName}` : ''}`),
-    h('form', {class: 'line', autocomplete: 'off', onsubmit: (event) => {
-      event.preventDefault();
-      browseTable(described, index, input.value);
-    }}, h('label', {class: 'grow'}, `Partition key ${visible(partitionName)} `, input), h('button', {}, 'Query')), result);
-  try {
-    const {Items: items, LastEvaluatedKey: last} = await askTables(partition ? 'Query' : 'Scan', request);
-    const turn = (text, from) => h('button', {type: 'button', class: 'plain', onclick: () => browseTable(described, index, partition, from)}, text);
-    result.replaceChildren(
-      items.length > 0 ? itemsTable(items, [...keyNamesOf(index ?? described), ...keyNamesOf(described)]) : h('p', {}, after ? 'No more items.' : 'No items.'),
-      h('p', {class: 'line'}, after && turn('First page'), last && turn('Next page', last)));
-  } catch (error) {
-    result.replaceChildren(whyNot(error));
-  }
+  const {Items: items, LastEvaluatedKey: last} = await askTables(partition ? 'Query' : 'Scan', request);
+  return {items, last, keyNames: [...keyNamesOf(keyed), ...keyNamesOf(described)]};
+}
+
+function showItems(parameters, {items, last, keyNames, error}) {
+  const {table: name, index, partition, after} = parameters;
+  const turn = (text, from) => linkTo(addressOf('tables', {...parameters, after: from}), {'data-key': text}, text);
+  const query = (event) => {
+    event.preventDefault();
+    go(addressOf('tables', {table: name, index, partition: bytesOf(event.target.partition.value) || undefined}));
+  };
+  return [
+    h('h3', {}, `Items of ${readable(name ?? '')}${index ? `, by the index ${readable(index)}` : ''}`),
+    h('form', {class: 'line', autocomplete: 'off', 'data-key': addressOf('tables', {name, index, partition}), onsubmit: query},
+      h('label', {class: 'grow'}, `Partition key ${visible(keyNames?.[0] ?? '')} `,
+        h('input', {name: 'partition', value: textOf(partition ?? ''), spellcheck: 'false', autocapitalize: 'none', placeholder: 'empty shows all items'})),
+      h('button', {}, 'Query')),
+    error ? whyNot(error) : items.length > 0 ? itemsTable(items, keyNames) : h('p', {}, after ? 'No more items.' : 'No items.'),
+    h('p', {class: 'line'}, after && turn('First page'), last && turn('Next page', bytesOf(JSON.stringify(last))))];
+}
+
+async function openTable(parameters) {
+  const place = $('table-items');
+  tables.opened = parameters;
+  place.setAttribute('aria-busy', 'true');
+  const page = parameters && await readItems(parameters).catch((error) => ({error}));
+  if (tables.opened !== parameters) return;
+  patch(place, parameters && showItems(parameters, page));
+  place.removeAttribute('aria-busy');
 }

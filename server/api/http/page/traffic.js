@@ -101,9 +101,9 @@ async function loadHistory() {
     noteHistory(node, at, answer);
     noteResourceHistory(node, at, answer);
   }
-  $('history-note').replaceChildren(...(answers.refusal ?
+  patch($('history-note'), answers.refusal ?
     [h('p', {class: 'quiet'}, 'The charts start when you opened the console, because the history could not be read.'), whyNot(answers.refusal)] :
-    missingNodes(answers)));
+    missingNodes(answers));
   showAll();
   showTraffic();
 }

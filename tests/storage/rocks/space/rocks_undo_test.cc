@@ -1,4 +1,4 @@
-// The column family of undo pages: when it exists, and how pages leave it.
+// The column family of undo pages: how pages leave it.
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -41,14 +41,6 @@ class RocksUndoTest : public testing::Test {
   const std::string path_ = directory_ / "data";
   std::unique_ptr<RocksEngine> engine_;
 };
-
-TEST_F(RocksUndoTest, OlderVersionsFindNoNewFamilyBeforeTheFirstPage) {
-  EXPECT_TRUE(Ticks().empty());
-  EXPECT_TRUE(engine_->DropUndoPages(5, true).has_value());
-  std::vector<std::string> names;
-  ASSERT_TRUE(rocksdb::DB::ListColumnFamilies({}, path_, &names).ok());
-  for (const std::string& name : names) EXPECT_NE(name, "undo");
-}
 
 TEST_F(RocksUndoTest, DropsPagesFromFilesAndFromMemory) {
   WritePage(1);

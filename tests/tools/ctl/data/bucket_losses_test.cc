@@ -30,10 +30,10 @@ TEST(BucketLosses, APolicyThatReachesMoreKeysEvictsToo) {
   const auto policy = [](const char* name) {
     return BucketSettings::Own{{"pages", {{"bytes_max", "1024"}, {"eviction", name}}}};
   };
-  EXPECT_FALSE(MayLoseData({{}, policy(R"("noeviction")")}));
-  EXPECT_TRUE(MayLoseData({policy(R"("noeviction")"), policy(R"("volatile-lru")")}));
-  EXPECT_TRUE(MayLoseData({policy(R"("volatile-lru")"), policy(R"("allkeys-lru")")}));
-  EXPECT_FALSE(MayLoseData({policy(R"("allkeys-lru")"), policy(R"("allkeys-lfu")")}));
+  EXPECT_FALSE(MayLoseData(ChangeBetween({}, policy(R"("noeviction")"))));
+  EXPECT_TRUE(MayLoseData(ChangeBetween(policy(R"("noeviction")"), policy(R"("volatile-lru")"))));
+  EXPECT_TRUE(MayLoseData(ChangeBetween(policy(R"("volatile-lru")"), policy(R"("allkeys-lru")"))));
+  EXPECT_FALSE(MayLoseData(ChangeBetween(policy(R"("allkeys-lru")"), policy(R"("allkeys-lfu")"))));
 }
 
 TEST(BucketLosses, OnlyALimitBelowTheStoredSizeEvicts) {
@@ -41,28 +41,28 @@ TEST(BucketLosses, OnlyALimitBelowTheStoredSizeEvicts) {
   const auto limit = [](const char* bytes) {
     return BucketSettings::Own{{"pages", {{"bytes_max", bytes}}}};
   };
-  EXPECT_THAT(LossesOf({{}, limit(R"("1KiB")")}, usage),
+  EXPECT_THAT(LossesOf(ChangeBetween({}, limit(R"("1KiB")")), usage),
               ElementsAre(HasSubstr("75 keys (3.0 KiB)")));
-  EXPECT_THAT(LossesOf({{}, limit("4096")}, usage), IsEmpty());
-  EXPECT_TRUE(MayLoseData({{}, limit("4096")}));
-  EXPECT_FALSE(MayLoseData({limit("10"), limit("20")}));
-  EXPECT_FALSE(MayLoseData({limit("10"), {}}));
+  EXPECT_THAT(LossesOf(ChangeBetween({}, limit("4096")), usage), IsEmpty());
+  EXPECT_TRUE(MayLoseData(ChangeBetween({}, limit("4096"))));
+  EXPECT_FALSE(MayLoseData(ChangeBetween(limit("10"), limit("20"))));
+  EXPECT_FALSE(MayLoseData(ChangeBetween(limit("10"), {})));
 }
 
 TEST(BucketLosses, ADatabaseThatInheritsItsRegionsIsNotExportedUnseen) {
   const UsageByBucket usage = {{"redis:0", {.keys = 2, .bytes = 10}}};
   const BucketSettings::Own resident = {{"redis", {{"regions", R"("eu:2")"}}}};
   const auto in_us = [](bool begins) {
-    RegionChanges changes;
+    insight::RegionChanges changes;
     changes["redis:0"]["us"] = begins;
     return changes;
   };
   EXPECT_THAT(
-      LossesOf({resident, {}, in_us(true)}, usage),
+      LossesOf(ChangeBetween(resident, {}, in_us(true)), usage),
       ElementsAre(HasSubstr("'redis:0' holds 2 keys (10 B): they are copied to region us")));
-  EXPECT_THAT(LossesOf({{}, resident, in_us(false)}, usage),
+  EXPECT_THAT(LossesOf(ChangeBetween({}, resident, in_us(false)), usage),
               ElementsAre(HasSubstr("deleted from region us")));
-  EXPECT_FALSE(MayLoseData({{}, {{"", {{"r", "1"}}}}}));
+  EXPECT_FALSE(MayLoseData(ChangeBetween({}, {{"", {{"r", "1"}}}})));
 }
 
 }  // namespace

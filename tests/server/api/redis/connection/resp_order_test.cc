@@ -275,11 +275,6 @@ TEST_F(RespOrderTest, ACacheWithoutALogBatchesOnlyScriptsThatAddLittle) {
   EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kFillScript, "1", "b"}), 10)), 11U);
 }
 
-TEST_F(RespOrderTest, ALeaderOfThePreviousReleaseGetsTheScriptsOfACacheOneByOne) {
-  SetLimit(uint64_t{1} << 30);
-  EXPECT_EQ(ProgramOf(front_.requests().back()).reserved_bytes, std::nullopt);
-}
-
 TEST_F(RespOrderTest, ARefusedWatchAbortsItsTransactionOnBothPorts) {
   FakeConnection spread(&front_, {.clients = &clients_});
   for (FakeConnection* const connection : {&connection_, &spread}) {

@@ -1,0 +1,97 @@
+// ---- Lists of keys: by prefix, and those with the most siblings
+
+// Keys are stored in hash order, so a prefix search scans the bucket and a page can come back empty.
+// Each search adds up to kKeysPerSearch keys, or gives up after kPagesPerSearch pages.
+const kKeysPerSearch = 50;
+const kPagesPerSearch = 10;
+
+// The latest list, which stays while one of its keys is open. `keys`: by name, {siblings, bytes}.
+// `after`: where it continues; undefined at the end. `visited`: the key that was opened last.
+let listing = null;
+
+const listAddress = (bucket, prefix) => addressOf('keys', {bucket, prefix});
+const keyLink = (bucket, key) => linkTo(addressOf('keys', {bucket, key}), {class: 'key'}, readable(key));
+
+function continueListing(list) {
+  return act(list, () => list === listing && showListing(), async () => {
+    const {bucket, prefix, keys} = list;
+    const wanted = keys.size + kKeysPerSearch;
+    for (let pages = 0; pages < kPagesPerSearch && list.after !== undefined && keys.size < wanted && list === listing; ++pages) {
+      const page = await ask(`${keyPath(bucket, '')}?limit=${wanted - keys.size}` +
+        (prefix && `&prefix=${urlEncoded(prefix)}`) + (list.after && `&after=${list.after}`));
+      for (const each of page.keys) keys.set(bytesIn(each, 'key'), each);
+      list.after = page.next;
+    }
+  });
+}
+
+function showListing() {
+  if (!listing?.isShown) return;
+  const {bucket, prefix, keys, after, busy, error} = listing;
+  const found = `${plural(keys.size, 'key')}${prefix && ` with the prefix ${readable(prefix)}`} in bucket ${readable(bucket)}`;
+  $('found').removeAttribute('aria-busy');
+  patch($('found'), h('div', {class: 'read all', 'data-key': 'list'},
+    h('ul', {class: 'list'}, [...keys].map(([key, each]) => h('li', {}, keyLink(bucket, key),
+      h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
+    error && whyNot(error),
+    h('p', {class: 'line'}, h('span', {}, busy ? 'Searching…' : error ? '' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
+      after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))}))));
+}
+
+function openListing(bucket, prefix) {
+  const isKept = listing?.bucket === bucket && listing.prefix === prefix && !listing.isShown;
+  if (!isKept) listing = {bucket, prefix, keys: new Map(), after: ''};
+  listing.isShown = true;
+  if (!isKept) return continueListing(listing);
+  showListing();
+  const address = addressOf('keys', {bucket, key: listing.visited});
+  [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address)?.focus();
+}
+
+// Keeps the list true after one of its keys was read or changed.
+function noteInListing({bucket, key, read}) {
+  if (listing?.bucket !== bucket || !listing.keys.has(key)) return;
+  listing.visited = key;
+  if (!read) return;
+  if (read.siblings.length === 0) listing.keys.delete(key);
+  else listing.keys.set(key, {siblings: read.siblings.length, bytes: sum(read.siblings.map((sibling) => sibling.bytes))});
+}
+
+// ---- Keys with many siblings, of all nodes, page by page
+
+const crowdScan = {};
+
+async function scanCrowds() {
+  const crowds = new Map();
+  const silent = [];
+  let records = 0;
+  for (const node of seen.status?.nodes ?? []) {
+    for (let cursor = ''; cursor !== null;) {
+      try {
+        const page = await call('siblings.page', `?least=2&node=${encodeURIComponent(node.name)}${cursor && `&cursor=${encodeURIComponent(cursor)}`}`);
+        for (const key of page.keys) {
+          const name = JSON.stringify([key.bucket_base64, key.key_base64]);
+          if ((crowds.get(name)?.siblings ?? 0) < key.siblings) crowds.set(name, key);
+        }
+        records += page.records;
+        cursor = page.cursor ?? null;
+        say($('crowds-far'), `${count(records)} records read`);
+      } catch (error) {
+        if (isDenied(error) || error instanceof Silence) throw error;
+        silent.push(node.name);
+        cursor = null;
+      }
+    }
+  }
+  return {top: [...crowds.values()].sort((a, b) => b.siblings - a.siblings || b.bytes - a.bytes).slice(0, 20), silent};
+}
+
+function showCrowds() {
+  const {busy, error, outcome} = crowdScan;
+  $('crowds-find').setAttribute('aria-disabled', String(busy));
+  patch($('crowds'), error && whyNot(error), outcome && [
+    outcome.top.length === 0 ? h('p', {}, 'The scan found no key with siblings.') :
+      h('ul', {class: 'list'}, outcome.top.map((key) => h('li', {}, keyLink(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
+        h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))),
+    outcome.silent.length > 0 && h('p', {class: 'wrong'}, `Incomplete: the scan failed on ${outcome.silent.join(', ')}.`)]);
+}
