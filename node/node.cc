@@ -361,6 +361,7 @@ size_t Node::StopSyncs(Now now) { return core_->background.StopSyncs(now.monoton
 bool Node::CopyFromReplicas(Now now, MonotonicTime since) {
   return core_->background.CopyAll(now.monotonic, since);
 }
+void Node::HoldRepairs(bool is_held) { core_->background.mender().Hold(is_held); }
 const HintBook& Node::hint_book() const { return core_->hints; }
 uint64_t Node::life() const { return core_->lease.lease().boot; }
 const ring::Layout& Node::layout() const { return core_->topology.layout(); }

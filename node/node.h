@@ -219,6 +219,8 @@ class Node {
   // Whether this node has all that the other replicas of its partitions in this region held at
   // `since`. If not, it copies from them, even with anti-entropy off. Call it until it is true.
   bool CopyFromReplicas(Now now, MonotonicTime since);
+  // While repairs are held, damaged hash slots serve no reads, even if no replica has more.
+  void HoldRepairs(bool is_held);
   // For whom there may be hints here, numbered anew in each life of the node.
   const HintBook& hint_book() const;
   // A random number of this start.

@@ -21,8 +21,10 @@ struct BucketLoss {
   static BucketLoss WithRegion(std::string_view region) {
     return {.partitions = {0}, .refuses = true, .region = std::string(region)};
   }
-  // The keys of a corrupt block are unknown, so any key may be affected, and none is refused.
-  static BucketLoss ToCorruption() { return {.partitions = {0}, .is_corruption = true}; }
+  // The keys of a corrupt block are unknown, so any key may be affected.
+  static BucketLoss ToCorruption(bool refuses = false) {
+    return {.partitions = {0}, .refuses = refuses, .is_corruption = true};
+  }
 
   bool empty() const { return partitions.empty(); }
   bool is_whole() const {

@@ -469,6 +469,7 @@ void Process::Tick() {
   if (moment.monotonic - sampled_at_ >= kSampleEvery) {
     sampled_at_ = moment.monotonic;
     monitor_->Sample(moment.monotonic);
+    cluster_->NoteDisk(monitor_->MeasuredDiskUse());
     peers_->transport().JudgeLinks(
         [&](const node::LinkUse& use) { return shard_->node().JudgeLink(moment.monotonic, use); });
     monitor_->events().WriteOn(&*inspector_);

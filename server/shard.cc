@@ -373,6 +373,8 @@ void Shard::Follow(node::BucketTable buckets) {
   buckets_ = std::move(buckets);
   store_.FollowBuckets(std::move(former_trees));
   node_.Follow(host_.now(), buckets_);
+  governor_.NoteExtraTrees(
+      plan_.ExtraTrees(node_.layout().partition_count(), buckets_.ReplicaCounts().size()));
   ChooseReads();
   UnblockLockedClients();
 }

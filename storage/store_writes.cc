@@ -86,10 +86,6 @@ bool TakeRecordsFromLogRow(std::string_view row, const LastLogRow& last,
   return repeats;
 }
 
-std::string_view RecordKeyIn(Space space, std::string_view row_key) {
-  return space == Space::kHints ? row_key.substr(kHintOwnerBytes) : row_key;
-}
-
 }  // namespace
 
 Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch,

@@ -299,6 +299,7 @@ struct JoinRequest {
   std::string replaces;      // a member's name, which is lost for ever; empty: none
   bool waits = false;        // not to be let in before somebody orders it
   uint32_t disk_format = 0;  // as in LayoutNews
+  uint64_t free_bytes = 0;   // on its disk; 0: not known
 
   friend bool operator==(const JoinRequest&, const JoinRequest&) = default;
 };

@@ -54,7 +54,7 @@ void Mender::Compare(MonotonicTime now, uint32_t partition) {
 }
 
 void Mender::Start(OpContext& context) {
-  while (any() && !setting_.errands.full() && StartNext(context)) {
+  while (any() && !is_held_ && !setting_.errands.full() && StartNext(context)) {
   }
 }
 

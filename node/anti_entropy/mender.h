@@ -44,6 +44,8 @@ class Mender final : public Activity {
   void Found(OpContext& context, const storage::FoundDamage& damage);
   // The topology has changed: every damaged partition that this may concern is compared anew.
   void Follow(MonotonicTime now);
+  // While it is held, every damaged range stays damaged.
+  void Hold(bool is_held) { is_held_ = is_held; }
   // The node stops.
   void Stop();
 
@@ -70,6 +72,7 @@ class Mender final : public Activity {
   std::map<uint32_t, State> partitions_;
   std::set<storage::TokenRange> ranges_;
   bool catches_up_ = false;
+  bool is_held_ = false;
   ring::Epoch epoch_ = 0;  // at the last Follow
 };
 

@@ -271,7 +271,7 @@ std::optional<storage::StoreVerb> Handover::NextScan(OpContext& context) {
     reading_.reset();
     skipped_.clear();
     failed_ = progressed_ = at_end_ = false;
-    return std::nullopt;
+    if (context.now.monotonic < not_before_) return std::nullopt;
   }
   if (!reading_) {
     if (todo_.empty()) return std::nullopt;

@@ -7,6 +7,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -142,6 +143,10 @@ class Cluster {
   bool OwesLayout() const { return membership_.OwesLayout(); }
   // Nodes that have asked to join and were not let in by themselves, each of another name.
   std::vector<ring::Member> Askers() const { return membership_.Askers(); }
+  std::map<std::string, uint64_t> FreeBytesOfAskers() const {
+    return membership_.FreeBytesOfAskers();
+  }
+  void NoteDisk(const DiskUse& disk) { membership_.NoteDisk(disk); }
 
   // Null: this process takes no part in gossip, since it has no peer door, or has just been made.
   const gossip::Swim* swim() const { return gossiper_.swim(); }

@@ -7,10 +7,31 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
+#include "base/text/figures.h"
 #include "node/cluster/log_entries.h"
 #include "ring/planner.h"
 
 namespace eddy::cluster {
+
+namespace {
+
+// The bytes that a node would receive if it joined, judged by what the member `known` holds.
+uint64_t EstimateShare(const ring::Layout& layout, NodeId known, uint64_t known_bytes,
+                       const ring::Member& joining) {
+  const ring::Member* const member = layout.Find(known);
+  if (member == nullptr || member->weight == 0 || joining.weight == 0) return 0;
+  const auto weight_of = [&](std::string_view region) {
+    uint64_t weight = 0;
+    for (const ring::Member& each : layout.members())
+      weight += each.region == region ? each.weight : 0;
+    return weight;
+  };
+  const uint64_t region_bytes = known_bytes / member->weight * weight_of(member->region);
+  return region_bytes / (weight_of(ring::RegionToJoin(layout, joining)) + joining.weight) *
+         joining.weight;
+}
+
+}  // namespace
 
 using ring::LayoutChange;
 using ring::LayoutHistory;
@@ -304,6 +325,15 @@ std::vector<ring::Member> Membership::Askers() const {
   return askers;
 }
 
+std::map<std::string, uint64_t> Membership::FreeBytesOfAskers() const {
+  std::map<std::string, uint64_t> free_bytes;
+  for (const auto& [id, asker] : askers_) {
+    const bool is_member = history_ && history_->newest().Find(id) != nullptr;
+    if (!is_member && asker.free_bytes > 0) free_bytes[asker.member.name] = asker.free_bytes;
+  }
+  return free_bytes;
+}
+
 // --- Before this node is a member
 
 void Membership::LookForCluster(Context& context) {
@@ -413,7 +443,8 @@ void Membership::AskToJoin(Context& context) {
   wire::JoinRequest request{.member = self_,
                             .replaces = options_.replaces,
                             .waits = !options_.auto_join,
-                            .disk_format = options_.newest_format};
+                            .disk_format = options_.newest_format,
+                            .free_bytes = disk_.free_bytes};
   // All of them, until one has told of a cluster; then those who have, for others would count this
   // node among those that know of none. One after the other, or they would all set about it.
   if (tellers_.empty()) return context.SendToAll(std::move(request));
@@ -435,7 +466,7 @@ void Membership::Remember(MonotonicTime now, const wire::JoinRequest& request) {
     return known.second.member.name == member.name && known.first != member.id;
   });
   if (askers_.size() < ring::kMembersMax || askers_.contains(member.id)) {
-    askers_.insert_or_assign(member.id, Asker{member, request.waits, now});
+    askers_.insert_or_assign(member.id, Asker{member, request.waits, now, request.free_bytes});
   }
 }
 
@@ -484,6 +515,16 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
                                "changes; 'eddyctl cluster join {0}' stages it again, 'eddyctl "
                                "cluster replace NODE {0}' lets it take over from another one",
                                member.name)});
+  }
+  const uint64_t share = EstimateShare(newest, self_.id, disk_.data_bytes, member);
+  if (change.kind == Kind::kJoin && request.free_bytes > 0 && share > request.free_bytes) {
+    Remember(context.now.monotonic, request);
+    return Refuse(context, from, request.op,
+                  {Code::kUnavailable,
+                   fmt::format("it would receive about {}, and its disk has only {} free: give it "
+                               "more space or a lower weight, or order the join anyway with "
+                               "'eddyctl cluster join {}'",
+                               FormatBytes(share), FormatBytes(request.free_bytes), member.name)});
   }
   // Two nodes that both run would push out each other's orders for ever.
   const auto is_rival = [&](const LayoutChange& order) {

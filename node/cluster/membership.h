@@ -16,6 +16,7 @@
 // rows that NextRow asks for. A value machine; part of the cluster (node/cluster/cluster.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -140,6 +141,10 @@ class Membership {
   // Also forgets the orders that have failed.
   void ClearStage(Context& context);
   std::vector<ring::Member> Askers() const;
+  // By name, for those that have told it.
+  std::map<std::string, uint64_t> FreeBytesOfAskers() const;
+  // This node's own, by which an automatic join waits if the new node's share cannot fit.
+  void NoteDisk(const DiskUse& disk) { disk_ = disk; }
   // Those that wait to be done.
   const std::vector<ring::LayoutChange>& orders() const { return orders_; }
   // Who has ordered what was done.
@@ -168,8 +173,11 @@ class Membership {
 
   // Whether the next layout moves the partitions one at a time. Requires a history.
   bool MovesByPartition() const {
+    // Only a table tells a member that has departed from one that was lost.
+    const bool may_depart =
+        std::ranges::any_of(history_->newest().members(), &ring::Member::leaving);
     return history_->table() != nullptr ||
-           (options_.moves_by_partition && history_->live().size() == 1);
+           ((options_.moves_by_partition || may_depart) && history_->live().size() == 1);
   }
   // Whether a change of members that removes none can begin now. Likewise.
   bool MayChangeMembers() const;
@@ -296,11 +304,13 @@ class Membership {
     ring::Member member;
     bool waits = false;
     MonotonicTime asked_at;
+    uint64_t free_bytes = 0;
   };
   static bool Asks(const Asker& asker, MonotonicTime now) {
     return now < asker.asked_at + kAskerSilentMax;
   }
   std::map<NodeId, Asker> askers_;
+  DiskUse disk_;
   // Before there is a cluster: who has told of one, and why this node is not let in; and who is
   // missing, in words.
   std::set<NodeId> tellers_;

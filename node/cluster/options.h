@@ -13,6 +13,11 @@
 
 namespace eddy::cluster {
 
+struct DiskUse {
+  uint64_t data_bytes = 0;
+  uint64_t free_bytes = 0;  // 0: not known
+};
+
 struct Options {
   std::string cluster;  // its name
   // Of those that begin a cluster together, this is the one to found it; and the others' names, in

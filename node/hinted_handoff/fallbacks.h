@@ -1,7 +1,7 @@
 // The fallback nodes of one write (Dynamo, section 4.6). When a primary replica cannot be reached
 // or fails, the next reachable node on the ring stores the record, with a hint that names the
-// replica. Each fallback node holds one place, so no disk counts twice towards W. When none is left,
-// the coordinator keeps the hint, which counts for nothing. HintDelivery hands the hints over
+// replica. Each fallback node holds one place, so no disk counts twice towards W. When none is
+// left, the coordinator keeps the hint, which counts for nothing. HintDelivery hands the hints over
 // later.
 //
 // A place is a primary replica's position in the placement. A plain value.

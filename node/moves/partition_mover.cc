@@ -12,6 +12,8 @@ namespace eddy::node {
 namespace {
 
 constexpr Duration kMoveReviewPeriod = std::chrono::milliseconds(20);
+// A review visits every moving partition, so many of them are reviewed less often.
+constexpr Duration kReviewPausePerMove = std::chrono::microseconds(40);
 // Each decision makes all members write to all others, and may redirect
 // clients. So steps are collected for a while, and longer in a large ring.
 constexpr Duration kStepsPauseMin = std::chrono::seconds(1);
@@ -77,7 +79,7 @@ void PartitionMover::Tick(OpContext& context, cluster::Report* report) {
   });
   if (moves_.empty()) report->steps = {};
   if (moves_.empty() || now < review_at_) return;
-  review_at_ = now + kMoveReviewPeriod;
+  review_at_ = now + std::max(kMoveReviewPeriod, kReviewPausePerMove * std::ssize(moves_));
   ReviewCopies(context);
   notices_.Tell(context, {.drained = fence_.drained(),
                           .fenced = fence_.fenced(),

@@ -36,14 +36,15 @@ Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& req
   if (const auto table = OrderedBucket::Parse(name)) {
     name = table->parent.empty() ? "of this table" : table->parent;
   }
-  const std::string replicas =
-      loss.keeps_replicas() ? "a majority of its replicas" : "all its replicas";
+  const std::string cause = loss.is_corruption      ? "to corruption of its only replica"
+                            : !loss.region.empty()  ? "with region " + loss.region
+                            : loss.keeps_replicas() ? "with a majority of its replicas"
+                                                    : "with all its replicas";
   return Fail(
       Code::kInvalidArgument,
-      fmt::format("nothing done: {}bucket {} was lost with {}, and refuses requests until "
+      fmt::format("nothing done: {}bucket {} was lost {}, and refuses requests until "
                   "it is restored or an operator accepts the loss: 'eddyctl doctor' says how",
-                  loss.is_whole() ? "" : "a part of the ", name,
-                  loss.region.empty() ? replicas : "region " + loss.region));
+                  loss.is_whole() ? "" : "a part of the ", name, cause));
 }
 
 void KeepPassingLoss(const BucketTable& buckets, wire::ClientRequest* read) {

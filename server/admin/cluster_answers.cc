@@ -276,6 +276,7 @@ std::optional<uint64_t> AverageReplicaBytes(const Json& plan,
 }
 
 void WarnOfShortages(const std::vector<MemberAnswers>& answers, Json* plan) {
+  insight::WarnOfSmallNewNodes(plan);
   std::map<std::string, uint64_t> by_machine;  // whose cores share a disk
   for (const auto& [name, bytes] : insight::BytesReceivedIn(*plan)) {
     by_machine[std::string(ring::MachineOf(name))] += bytes;

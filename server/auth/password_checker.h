@@ -1,6 +1,6 @@
 // Checks passwords so that one client cannot lock others out. A chosen password takes some 3 ms to
-// check, in which every client waits. So results are remembered, right and wrong ones, and each name
-// has its own share of the checks that fail. Loop thread only.
+// check, in which every client waits. So results are remembered, right and wrong ones, and each
+// name has its own share of the checks that fail. Loop thread only.
 #pragma once
 
 #include <chrono>

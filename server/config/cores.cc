@@ -77,7 +77,7 @@ std::vector<ConfigError> CheckCores(const Config& node) {
   const auto refuse = [&](std::string_view why) {
     errors.push_back({"", fmt::format("cores = {}: {}", node.cores, why)});
   };
-  std::set<std::string_view> zones;
+  std::set<std::string_view> zones = {node.zone};
   for (const Seed& seed : node.seeds) zones.insert(seed.zone);
   zones.erase("");
   const unsigned n = node.buckets.defaults().n;

@@ -30,6 +30,10 @@ constexpr uint64_t kLimitDefaultMin = 256 * kMiB;
 // They are saved with the trees, so larger ones would lengthen the journal that a start replays.
 size_t MemoryPlan::tree_filters() const { return std::min<size_t>(limit / 64, 16 * kMiB); }
 
+size_t MemoryPlan::ExtraTrees(uint64_t partitions, size_t replica_counts) const {
+  return std::max<size_t>(partitions * replica_counts * sizeof(storage::HashTree), trees) - trees;
+}
+
 size_t MemoryPlan::command_chunks() const { return std::max<size_t>(limit / 8, 64 * kMiB); }
 
 size_t MemoryPlan::client_buffers() const {

@@ -53,7 +53,11 @@ struct MemoryPlan {
   size_t store_reads() const { return peers / 4; }     // that wait for the event loop
   size_t engine_blocks() const { return engine / 2; }  // memtables may take the rest
 
+  // By how much the trees for so many numbers of replicas exceed their share.
+  size_t ExtraTrees(uint64_t partitions, size_t replica_counts) const;
+
   // Ceilings.
+  size_t extra_trees() const { return (engine_blocks() + records) / 2; }  // from the caches
   size_t large_reads() const { return requests / 2; }
   size_t program_records() const { return limit / 2; }  // of one transaction or script
   size_t command_chunks() const;                        // that one command touches

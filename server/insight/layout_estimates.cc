@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/figures.h"
+#include "ring/machine.h"
 
 namespace eddy::insight {
 
@@ -99,6 +100,18 @@ std::optional<std::string> SayShortage(const std::string& machine, uint64_t byte
   return fmt::format(
       "{} receives about {}, and has only {} free for that, its reserve and compactions.", machine,
       FormatBytes(bytes), FormatBytes(*free_bytes));
+}
+
+void WarnOfSmallNewNodes(nlohmann::ordered_json* plan) {
+  std::map<std::string, uint64_t> received;  // by machine, whose cores share a disk
+  for (const auto& [name, bytes] : BytesReceivedIn(*plan))
+    received[std::string(ring::MachineOf(name))] += bytes;
+  const auto free_bytes = plan->value("free_bytes_of_new_nodes", std::map<std::string, uint64_t>());
+  for (const auto& [machine, bytes] : received) {
+    if (!free_bytes.contains(machine)) continue;
+    if (auto warning = SayShortage(machine, bytes, /*is_full=*/false, free_bytes.at(machine)))
+      plan->at("warnings").push_back(*std::move(warning));
+  }
 }
 
 std::string SayWanTransfer(uint64_t bytes) {

@@ -34,6 +34,9 @@ std::string SayShorterRecovery(const std::vector<std::string>& leaving);
 std::optional<std::string> SayShortage(const std::string& machine, uint64_t bytes, bool is_full,
                                        std::optional<uint64_t> free_bytes);
 
+// Adds that warning for the nodes that are no members yet. Requires a plan with estimates.
+void WarnOfSmallNewNodes(nlohmann::ordered_json* plan);
+
 // A sentence with the time that this many bytes take on common links.
 std::string SayWanTransfer(uint64_t bytes);
 

@@ -42,6 +42,10 @@ void MemoryGovernor::NoteBorrowed(size_t bytes, MonotonicTime now) {
   noted_at_ = now;
 }
 
+void MemoryGovernor::NoteExtraTrees(size_t bytes) {
+  if (std::exchange(extra_trees_, bytes) != bytes) parts_.shrink_cache(extra_trees_ + shrunk_by_);
+}
+
 size_t MemoryGovernor::Excess(uint64_t resident_bytes) const {
   const uint64_t needed = resident_bytes + kCopiesAtPeak * record_bytes_;
   return needed - std::min(needed, limit_bytes_);
@@ -56,7 +60,7 @@ bool MemoryGovernor::Relieve(uint64_t resident_bytes) {
   const size_t excess = Excess(resident_bytes);
   const size_t in_advance = borrowed_bytes_ + kCopiesInEngine * record_bytes_;
   shrunk_by_ = std::min<uint64_t>(std::max(shrunk_by_ + excess, in_advance), limit_bytes_);
-  parts_.shrink_cache(shrunk_by_);
+  parts_.shrink_cache(extra_trees_ + shrunk_by_);
   return excess == 0;
 }
 
@@ -69,7 +73,7 @@ bool MemoryGovernor::Tick(MonotonicTime now, const std::function<bool()>& is_com
   if (now >= std::max(noted_at_, waits_until_) + kActiveFor) {
     record_bytes_ = borrowed_bytes_ = 0;
     KeepBuffers(false);
-    if (std::exchange(shrunk_by_, 0) > 0) parts_.shrink_cache(0);
+    if (std::exchange(shrunk_by_, 0) > 0) parts_.shrink_cache(extra_trees_);
     return true;
   }
   const uint64_t resident_bytes = parts_.resident_bytes();

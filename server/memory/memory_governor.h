@@ -46,6 +46,8 @@ class MemoryGovernor {
   void NoteRequest(size_t bytes, MonotonicTime now, Duration wait_max);
   // Requests hold this much outside the shares of the plan.
   void NoteBorrowed(size_t bytes, MonotonicTime now);
+  // The Merkle trees take this much more than their share, which the caches give up for good.
+  void NoteExtraTrees(size_t bytes);
   // Returns whether a large request may begin. `is_compacting` includes flushes.
   [[nodiscard]] bool Tick(MonotonicTime now, const std::function<bool()>& is_compacting);
 
@@ -66,6 +68,7 @@ class MemoryGovernor {
   MonotonicTime relieved_at_;
   uint64_t resident_after_relief_ = 0;
   size_t shrunk_by_ = 0;
+  size_t extra_trees_ = 0;
   bool keeps_buffers_ = false;
 };
 

@@ -1,8 +1,10 @@
 #include "server/monitor/disk_monitor.h"
 
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <utility>
 
 #include <fmt/core.h>
@@ -12,12 +14,34 @@
 
 namespace eddy::server {
 
+namespace {
+
+std::string FullMarkOf(const Config& config) { return config.data_dir + "/WAS-FULL"; }
+
+}  // namespace
+
 std::optional<DiskFigures> UsableDiskOf(const std::string& directory) {
   struct statvfs disk{};
   if (::statvfs(directory.c_str(), &disk) != 0 || disk.f_blocks == 0) return std::nullopt;
   const uint64_t used = disk.f_blocks - disk.f_bfree;
   return DiskFigures{.bytes = std::max<uint64_t>((used + disk.f_bavail) * disk.f_frsize, 1),
                      .bytes_free = disk.f_bavail * disk.f_frsize};
+}
+
+DiskMonitor::DiskMonitor(const ProcessContext& context, NodeEvents* events,
+                         std::optional<MonotonicTime> reopened_at)
+    : context_(context),
+      events_(*events),
+      reopened_at_(reopened_at),
+      lost_records_(context.config.data_dir) {
+  has_full_mark_ = ::access(FullMarkOf(context.config).c_str(), F_OK) == 0;
+  if (has_full_mark_) full_at_ = context.monotonic();
+}
+
+void DiskMonitor::NoteVerification(std::optional<MonotonicTime> equal_since) {
+  if (!has_full_mark_ || out_of_space() || WasFullSince(equal_since)) return;
+  ::unlink(FullMarkOf(context_.config).c_str());
+  has_full_mark_ = false;
 }
 
 void DiskMonitor::NoteFreeSpace(uint64_t percent, bool exhausted) {
@@ -27,6 +51,9 @@ void DiskMonitor::NoteFreeSpace(uint64_t percent, bool exhausted) {
   below_reserve_ = reserve > 0 && percent < reserve + (below_reserve_ ? kResumePercent : 0);
   exhausted_ = exhausted;
   if (was_short || out_of_space()) full_at_ = context_.monotonic();
+  // An empty file needs no free block.
+  if ((was_short || out_of_space()) && !has_full_mark_)
+    has_full_mark_ = std::ofstream(FullMarkOf(context_.config)).is_open();
   if (out_of_space() == was_short) return;
   if (was_short) {
     context_.log.Log(LogLevel::kInfo,
@@ -100,7 +127,7 @@ void DiskMonitor::NoteUnrepairable(const Unrepairable& unrepairable) {
   events_.Note("records_lost", text);
   context_.limited_log.Log(context_.monotonic(), "lost records", LogLevel::kError,
                            "this node " + text);
-  if (const Status added = lost_records_.Add(unrepairable.buckets); !added) {
+  if (const Status added = lost_records_.Add(unrepairable); !added) {
     context_.log.Log(LogLevel::kError,
                      fmt::format("a restart may hide this loss: {}", added.error().text));
   }

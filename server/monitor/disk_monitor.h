@@ -30,15 +30,13 @@ class DiskMonitor {
 
   // `events` outlives this. `reopened_at`: set if the process has reopened its data directory.
   DiskMonitor(const ProcessContext& context, NodeEvents* events,
-              std::optional<MonotonicTime> reopened_at)
-      : context_(context),
-        events_(*events),
-        reopened_at_(reopened_at),
-        lost_records_(context.config.data_dir) {}
+              std::optional<MonotonicTime> reopened_at);
 
   // Compares the free space with `disk_reserve_percent`. `exhausted`: the engine needs all of it
   // (Compactor::NeedsRemainingSpace), whatever the reserve is.
   void NoteFreeSpace(uint64_t percent, bool exhausted = false);
+  // As Node::equal_since. Until that is later than a full disk, a file remembers it over restarts.
+  void NoteVerification(std::optional<MonotonicTime> equal_since);
   // Returns whether the refusal has changed, because of the engine or the free space.
   bool UpdateRefusal(const storage::EngineHealth& health);
   // How many token ranges, in how many partitions, have corrupt records that await repair.
@@ -76,6 +74,7 @@ class DiskMonitor {
   bool below_reserve_ = false;
   bool exhausted_ = false;
   std::optional<MonotonicTime> full_at_;  // the last moment at which it was out of space
+  bool has_full_mark_ = false;            // the file exists
   std::string refusal_reason_;            // empty: writes are accepted
   bool spares_caches_ = false;
   size_t corrupt_ranges_ = 0;

@@ -32,7 +32,7 @@ Unrepairable FindUnrepairable(const insight::BucketRules& rules, NodeId self,
   const ring::Layout::Region& region = rules.layouts[reading].RegionOf(*member);
   if (!region.holds_data() || (region.Walk({}).size() > 1 && first == dropped.end())) return {};
 
-  Unrepairable found;
+  Unrepairable found{.dropped = dropped};
   for (const insight::BucketClass& buckets : rules.classes) {
     size_t here = 0;
     size_t elsewhere = 0;
@@ -56,8 +56,9 @@ LostRecords::LostRecords(const std::string& data_dir) : path_(data_dir + "/LOST-
   for (std::string bucket; file >> std::quoted(bucket);) buckets_.insert(bucket);
 }
 
-Status LostRecords::Add(const std::vector<std::string>& buckets) {
-  buckets_.insert(buckets.begin(), buckets.end());
+Status LostRecords::Add(const Unrepairable& found) {
+  buckets_.insert(found.buckets.begin(), found.buckets.end());
+  dropped_.insert(found.dropped.begin(), found.dropped.end());
   std::ostringstream lines;
   for (const std::string& bucket : buckets_) lines << std::quoted(bucket) << '\n';
   return storage::WriteFileDurably(path_, lines.str(), 0644);
@@ -65,6 +66,7 @@ Status LostRecords::Add(const std::vector<std::string>& buckets) {
 
 void LostRecords::Clear() {
   buckets_.clear();
+  dropped_.clear();
   std::error_code ignored;  // a file that stays only has the loss marked again after a restart
   std::filesystem::remove(path_, ignored);
 }

@@ -19,6 +19,7 @@ struct Unrepairable {
   // block are unknown, so not each of them need have lost records.
   std::vector<std::string> buckets = {};
   bool needs_other_regions = false;  // some bucket has its other replicas only there
+  std::vector<storage::TokenRange> dropped = {};
 };
 
 // `dropped`: the hash slots in which the member `self` has dropped records of unknown buckets.
@@ -33,14 +34,17 @@ class LostRecords {
   explicit LostRecords(const std::string& data_dir);
 
   // Durable on return. After an error, only this process remembers them.
-  [[nodiscard]] Status Add(const std::vector<std::string>& buckets);
+  [[nodiscard]] Status Add(const Unrepairable& found);
   void Clear();
 
   const std::set<std::string>& buckets() const { return buckets_; }
+  // Not in the file, because the slots stay damaged until the mark, and so are found again.
+  const std::set<uint32_t>& dropped() const { return dropped_; }
 
  private:
   std::string path_;
   std::set<std::string> buckets_;
+  std::set<uint32_t> dropped_;
 };
 
 }  // namespace eddy::server

@@ -156,6 +156,7 @@ void Monitor::StartWatchdog() {
 void Monitor::Sample(MonotonicTime now) {
   refusals_.Look(now, wire::AddUp(parts_.shard.node().Counters(), parts_.cluster.Counters()));
   MeasureDisk();
+  disk_.NoteVerification(parts_.shard.node().equal_since());
   if (parts_.engine.Health().refuses_writes && !disk_.out_of_space()) ++engine_failures_;
   if (parts_.shutdown.serving()) ReclaimSpace(now);
   const uint64_t resident_bytes = ResidentBytes().value_or(0);
@@ -168,6 +169,13 @@ void Monitor::Sample(MonotonicTime now) {
   if (context_.config.engine != EngineKind::kMemory)
     resources.disk_free_percent = disk_.free_percent();
   request_history_.Tick(now, parts_.shard.latencies(), resources);
+}
+
+cluster::DiskUse Monitor::MeasuredDiskUse() const {
+  if (context_.config.engine == EngineKind::kMemory) return {};
+  const uint64_t reserve = space_.bytes / 100 * context_.config.disk_reserve_percent;
+  return {.data_bytes = parts_.engine.Estimate().data_bytes,
+          .free_bytes = std::max(space_.bytes_free, reserve + 1) - reserve};
 }
 
 void Monitor::ReclaimSpace(MonotonicTime now) {
@@ -195,8 +203,12 @@ void Monitor::ReclaimSpace(MonotonicTime now) {
         "the disk is nearly full, so this node drops the oldest history of the buckets "
         "with point_in_time: free some disk space, or lower undo_hours");
   }
-  if (reclaimer_)
-    reclaimer_->Tick(now, disk_.refusal().has_value() || undo_keeper_.wants_compaction());
+  if (!reclaimer_) return;
+  reclaimer_->Tick(now, disk_.refusal().has_value() || undo_keeper_.wants_compaction());
+  if (parts_.cluster.layouts() == nullptr || parts_.cluster.layouts()->live().size() > 1) return;
+  const std::vector<wire::Counter> counters = parts_.shard.node().Counters();
+  reclaimer_->NoteHandover(std::ranges::find(counters, "handed_over", &wire::Counter::name)->value,
+                           parts_.engine.Estimate().data_keys);
 }
 
 void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped) {
@@ -210,6 +222,8 @@ void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& droppe
   const auto rules = BucketRulesOf(parts_.cluster.layouts(), node.layout().version(),
                                    parts_.shard.buckets(), BucketNaming::kShown);
   if (rules) disk_.NoteUnrepairable(FindUnrepairable(*rules, node.id(), dropped));
+  // Until the loss is marked, only the damage keeps the dropped records from reading as absent.
+  if (!disk_.lost_records().dropped().empty()) parts_.shard.node().HoldRepairs(true);
 }
 
 void Monitor::CheckMissedRemoval() {
@@ -396,6 +410,10 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("store_syncs", store.syncs);
   add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
   add("hints_refused", shard.store().turns().hints().refused());
+  uint64_t hinted_keys = 0;
+  for (const auto& [owner, usage] : shard.store().turns().hints().usage())
+    hinted_keys += usage.rows;
+  add("now_hinted_keys", hinted_keys);
   add("hints_dropped", shard.store().turns().hints().dropped());
   add("store_refused_no_room", store.refused_no_room);
   add("now_disk_free_percent", disk_.free_percent());

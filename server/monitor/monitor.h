@@ -42,6 +42,7 @@ class Monitor {
 
   // The checks that need a system call or much time. About once a second.
   void Sample(MonotonicTime now);
+  cluster::DiskUse MeasuredDiskUse() const;
   // Learns the names of new writers, on that thread. About once a second.
   void RefreshWriterNames(Inspector* thread);
   // All other checks.

@@ -21,6 +21,16 @@ void SpaceReclaimer::RequestPurge(bool keeps_history) {
   progress_ = {};
 }
 
+void SpaceReclaimer::NoteHandover(uint64_t handed_over, uint64_t records) {
+  constexpr uint64_t kRecordsPerHandover = 16;
+  const bool has_ended = std::exchange(handed_over_, handed_over) == handed_over;
+  const bool is_worth_it = (handed_over - compacted_handover_) * kRecordsPerHandover > records;
+  if (!has_ended || !is_worth_it || phase_ != Phase::kIdle || parts_.compactor.Progress().running)
+    return;
+  compacted_handover_ = handed_over;
+  parts_.compactor.Start();
+}
+
 void SpaceReclaimer::Tick(MonotonicTime now, bool refuses_writes) {
   ContinueRequest();
   if (refuses_writes) automatic_until_ = now + kContinueFor;

@@ -45,6 +45,9 @@ class SpaceReclaimer {
   void Request();
   // The same with Compactor::StartPurge, once the node holds nothing for others any more.
   void RequestPurge(bool keeps_history = false);
+  // The node has handed over so many records since it started, holds about `records` now, and no
+  // data moves. Compacts once if the share is worth it, because RocksDB counts deletes, not bytes.
+  void NoteHandover(uint64_t handed_over, uint64_t records);
   // About once a second.
   void Tick(MonotonicTime now, bool refuses_writes);
 
@@ -66,6 +69,9 @@ class SpaceReclaimer {
   uint64_t leftover_mark_ = 0;
   Phase phase_ = Phase::kIdle;
   storage::CompactionProgress progress_;
+
+  uint64_t handed_over_ = 0;  // at the last note
+  uint64_t compacted_handover_ = 0;
 
   MonotonicTime automatic_until_;
   MonotonicTime expire_at_;

@@ -61,8 +61,7 @@ class Bench {
     const ring::Member& self = *layout_.Find(Self());
     cluster_ = std::make_unique<cluster::Cluster>(cluster::Options{.cluster = "test"}, self,
                                                   *identity, random.Fork());
-    node_ = std::make_unique<Node>(options, std::move(buckets), self, cluster_->View(), *identity,
-                                   random);
+    node_ = std::make_unique<Node>(options, std::move(buckets), self, View(), *identity, random);
     Tick();
     for (const ring::Member& member : layout_.members()) {
       if (member.id != Self()) PeerUp(member.id);
@@ -123,7 +122,7 @@ class Bench {
     cluster::Effects theirs;
     Effects effects;
     do {
-      node_->Follow(now(), cluster_->View());
+      node_->Follow(now(), View());
       cluster_->Follow(node_->report());
       cluster_->TakeEffects(&theirs);
       Keep(&theirs.sends);
@@ -228,6 +227,12 @@ class Bench {
   }
 
  private:
+  // The peers do not gossip, so no second clock would confirm this node's.
+  cluster::View View() const {
+    cluster::View view = cluster_->View();
+    view.doubts_time &= cluster_->clock().error().count() != 0;
+    return view;
+  }
   void Tick() {
     cluster_->Tick(now());
     node_->Tick(now());

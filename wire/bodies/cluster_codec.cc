@@ -23,7 +23,7 @@ Offset<flat::JoinRequest> ToBody(FlatBufferBuilder* builder, const JoinRequest& 
   const auto flat_member = ToBytesAlways(builder, member);
   const auto replaces = ToText(builder, request.replaces);
   return flat::CreateJoinRequest(*builder, flat_member, replaces, request.waits,
-                                 request.disk_format);
+                                 request.disk_format, request.free_bytes);
 }
 
 Offset<flat::JoinReply> ToBody(FlatBufferBuilder* builder, const JoinReply& reply) {
@@ -72,7 +72,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::JoinRequest& flat) {
                       .member = {},
                       .replaces = FromText(flat.replaces()),
                       .waits = flat.waits(),
-                      .disk_format = flat.disk_format()};
+                      .disk_format = flat.disk_format(),
+                      .free_bytes = flat.free_bytes()};
   ByteReader reader(FromBytes(flat.member()));
   const bool is_in_range = ring::ReadMember(&reader, &request.member);
   if (!reader.AtEnd()) request.member.region = reader.Bytes();

@@ -398,6 +398,7 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
       {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
   answer["databases"] = MovesOfDatabases(before, after, subject.node.buckets());
   answer["moving_n"] = MovingReplicaCounts(before, after, subject.node.buckets());
+  answer["free_bytes_of_new_nodes"] = subject.cluster.FreeBytesOfAskers();
   AddJudgement(subject, changes, &answer);
   if (const auto names = BucketsToRename(before, after, subject.node.buckets()); !names.empty()) {
     answer["buckets_to_rename"] = names.size();

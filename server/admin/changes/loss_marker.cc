@@ -137,10 +137,12 @@ bool LossMarker::Record(Now now, const Config& config, node::Node* node, LostRec
     Propose(now, config, {reported->ChangeOf(settings)}, cluster, random);
   }
   if (records == nullptr || records->buckets().empty() || now.monotonic < order_at_) return true;
-  if (const auto lost = WithCorruption(records->buckets(), table, LostBucketsOf(settings))) {
+  if (const auto lost =
+          WithCorruption(records->buckets(), records->dropped(), table, LostBucketsOf(settings))) {
     Propose(now, config, {ChangeOfLostBuckets(settings, *lost)}, cluster, random);
   } else {
     records->Clear();
+    node->HoldRepairs(false);
   }
   return true;
 }

@@ -15,6 +15,7 @@
 #include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/verdict/bucket_rules.h"
+#include "storage/damage.h"
 
 namespace eddy::server {
 
@@ -293,7 +294,9 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   }
   const ring::Layout& newest = layouts.newest();
   ring::BucketLoss before = recorded.Of(name);
-  if (before.is_corruption) before = {};  // the greater loss takes its place
+  // The greater loss takes the place of a corruption, and refuses at least the same keys.
+  const bool refused_corruption = before.is_corruption && before.refuses;
+  if (before.is_corruption) before = {};
   if (before.is_whole()) return std::nullopt;
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
@@ -319,13 +322,35 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
         is_gone || has_lost_former_quorum ||
         std::ranges::any_of(GroupsAtStake(layouts, rules, buckets, partition), has_lost_quorum);
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
-    if (!is_new && !was_marked) continue;
+    if (!is_new && !was_marked && !refused_corruption) continue;
     has_news |= is_new;
     loss.partitions.push_back(i);
     if (!is_gone && (!was_marked || std::ranges::binary_search(before.outdated, i)))
       loss.outdated.push_back(i);
   }
   return has_news ? std::optional(std::move(loss)) : std::nullopt;
+}
+
+ring::BucketLoss LossWithCorruption(const ring::BucketLoss& before, const std::string& name,
+                                    std::set<uint32_t> dropped, const node::BucketTable& table) {
+  // Keeps the setting small.
+  constexpr size_t kListedSlotsMax = 256;
+  const bool is_colocated = name.starts_with(ring::kTogetherPrefix);
+  if (is_colocated) {
+    const uint32_t own = storage::TokenRangeOf(ring::TokenOf(name, "").value);
+    std::erase_if(dropped, [&](uint32_t slot) { return slot != own; });
+  }
+  const auto is_refused = [&](uint32_t slot) {
+    return before.Refuses({uint64_t{slot} << (64 - storage::kTokenRangeBits)});
+  };
+  if (!PropertiesNamed(table, name).one_order() || std::ranges::all_of(dropped, is_refused))
+    return before.empty() ? ring::BucketLoss::ToCorruption() : before;
+  ring::BucketLoss loss = ring::BucketLoss::ToCorruption(/*refuses=*/true);
+  if (before.empty() && !is_colocated && dropped.size() <= kListedSlotsMax) {
+    loss.partition_bits = storage::kTokenRangeBits;
+    loss.partitions.assign(dropped.begin(), dropped.end());
+  }
+  return loss;
 }
 
 }  // namespace
@@ -380,6 +405,7 @@ std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& l
 }
 
 std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const std::set<uint32_t>& dropped,
                                                    const node::BucketTable& table,
                                                    const insight::LostBuckets& recorded) {
   if (buckets.empty()) return std::nullopt;
@@ -389,14 +415,14 @@ std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& 
     // The empty name comes first, so an intact bucket is listed only as an exception from that.
     if (buckets.contains(name) || lost.Contains(""))
       lost.losses.try_emplace(name, recorded.Of(name));
-    if (buckets.contains(name) && !recorded.Contains(name))
-      lost.losses[name] = ring::BucketLoss::ToCorruption();
+    if (buckets.contains(name))
+      lost.losses[name] = LossWithCorruption(recorded.Of(name), name, dropped, table);
   }
   if (buckets.contains("")) {
     // Buckets without properties of their own, which were reopened after an earlier loss.
     for (auto& [name, loss] : lost.losses) {
-      if (loss.empty() && !distinct.contains(name) && name != kBuiltInParent)
-        loss = ring::BucketLoss::ToCorruption();
+      if (!distinct.contains(name) && name != kBuiltInParent)
+        loss = LossWithCorruption(loss, name, dropped, table);
     }
     lost.losses.try_emplace(std::string(kBuiltInParent));
   }

@@ -31,9 +31,11 @@ std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& l
                                                     const node::BucketTable& table,
                                                     LossList list = {});
 
-// `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
-// that changes nothing. The names are those of DistinctBuckets.
+// `recorded` plus a loss to corruption for `buckets`, named as in DistinctBuckets; nullopt if that
+// changes nothing. Linearizable buckets refuse the hash slots in which records were `dropped`,
+// because those would read as absent or older. A bad record that is still there is an error anyway.
 std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const std::set<uint32_t>& dropped,
                                                    const node::BucketTable& table,
                                                    const insight::LostBuckets& recorded);
 

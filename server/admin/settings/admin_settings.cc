@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text/figures.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_undo.h"
 #include "server/admin/changes/bucket_moves.h"
@@ -30,6 +31,7 @@
 #include "server/config/background_rate.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
+#include "server/config/memory_plan.h"
 #include "server/insight/settings/leaders.h"
 #include "server/insight/settings/restores.h"
 #include "server/insight/settings/table_definition.h"
@@ -314,6 +316,21 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
                             name == "redis" ? "it or a database that inherits from it" : "it"));
   }
   return {};
+}
+
+// Each number of replicas needs Merkle trees of its own.
+Status CheckMemoryForTrees(const ProcessSubject& process, const node::BucketTable& after) {
+  const size_t counts = after.ReplicaCounts().size();
+  const auto plan = PlanMemory(NeedsOf(process.config));
+  if (!plan || counts <= process.buckets.ReplicaCounts().size()) return {};
+  const size_t extra = plan->ExtraTrees(process.node.layout().partition_count(), counts);
+  if (extra <= plan->extra_trees()) return {};
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("nothing was changed: each different n needs its own Merkle trees, and "
+                  "memory_limit of {} has room for {} more, not for {}. Use an n that "
+                  "another bucket has, or raise memory_limit on all nodes",
+                  process.config.name, FormatBytes(plan->extra_trees()), FormatBytes(extra)));
 }
 
 // A client may reopen lost buckets, and does so too when it drops one. Only nodes mark buckets.
@@ -606,6 +623,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());
   }
+  if (Status ok = CheckMemoryForTrees(process, *buckets); !ok) return std::unexpected(ok.error());
   if (Status ok = CheckUndoSettings(process, *buckets); !ok) {
     return std::unexpected(ok.error());
   }

@@ -64,7 +64,8 @@ class HttpDoor {
 
   // `from`: the client's address.
   std::unique_ptr<Session> MakeSession(Outlet* outlet, std::string from = {});
-  // For a connection over the limit. It answers one request, and refuses all but probes and metrics.
+  // For a connection over the limit. It answers one request, and refuses all but probes and
+  // metrics.
   std::unique_ptr<Session> MakeProbeSession(Outlet* outlet, std::string from);
   // After users have changed: ends the event streams and long polls that are no longer allowed.
   void ReviewConnections(const RevokedUsers& revoked);

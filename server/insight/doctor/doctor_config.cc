@@ -155,7 +155,8 @@ void ExamineDifferences(Diagnosis* diagnosis, const ReportedConfig& reported) {
     if (differences.moves_replicas) {
       diagnosis->Problem(SaySomeSettings(differences.texts),
                          {"n decides which nodes are replicas of a key: give the whole cluster one "
-                          "value, as '{}' describes", Command("eddyctl help bucket")});
+                          "value, as '{}' describes",
+                          Command("eddyctl help bucket")});
     } else {
       diagnosis->Warning(SaySomeSettings(differences.texts),
                          "set the same value on all nodes, unless the difference is intended");

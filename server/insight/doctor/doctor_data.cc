@@ -196,7 +196,14 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
     (needs_space ? without_space : others).push_back(verdict);
   }
   for (const BucketTrouble& trouble : TroublesOf(without_space)) {
-    diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
+    if (rules.layouts.size() > 1) {
+      diagnosis->Problem(trouble.text,
+                         {"free disk space on the full nodes, or enlarge their disks. If they are "
+                          "still joining, '{}' ends the move",
+                          Command("eddyctl cluster cancel")});
+    } else {
+      diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
+    }
   }
   for (const BucketTrouble& trouble : TroublesOf(others, CommandToRestoreLoss(*diagnosis))) {
     if (trouble.is_closed) {
@@ -242,7 +249,8 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
     ExamineRefusedHints(diagnosis, node);
     for (const Json& owner : node.process->at("hints_for")) {
       const auto is_owner = [&](const NodeFacts& other) {
-        return owner == other.view.member.name && other.view.ready();
+        // A full node refuses hints, and has a finding of its own.
+        return owner == other.view.member.name && other.view.ready() && !IsOutOfSpace(other.view);
       };
       if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
       hint_holders[owner.get<std::string>()].push_back(node.view.member.name);

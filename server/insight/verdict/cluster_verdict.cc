@@ -34,7 +34,9 @@ struct BucketSymptom {
 std::string SayLoss(const ring::BucketLoss& loss, const BucketNames& buckets) {
   const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
   if (loss.is_corruption) {
-    return buckets.Say() + " may have lost records to corruption of their only replica";
+    return fmt::format(
+        "{} may have lost records to corruption of their only replica{}", buckets.Say(),
+        loss.refuses ? fmt::format(", and {} requests for the affected keys", refuse) : "");
   }
   if (loss.keeps_replicas()) {
     return fmt::format(

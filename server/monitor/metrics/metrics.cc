@@ -315,6 +315,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_outdated_disk", "1 while this node serves no reads because its disk is an old snapshot."},
     {"now_missed_removal",
      "1 while this node serves nothing because it has missed a removal of tombstones."},
+    {"now_hinted_keys", "Keys that this node stores as hints, for all replicas together."},
     {"now_removal_round", "The number of the last removal of tombstones that this node knows."},
     {"now_common_format", "Newest disk format that the members may write."},
     {"now_newest_format", "Newest disk format that this node reads."},

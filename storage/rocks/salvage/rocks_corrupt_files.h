@@ -1,5 +1,6 @@
-// Keeps corrupt files in the directory `corrupt` before a repair drops or changes them, because they
-// may hold the only copy of some bytes. Only an operator removes them, by hand or with a purge.
+// Keeps corrupt files in the directory `corrupt` before a repair drops or changes them, because
+// they may hold the only copy of some bytes. Only an operator removes them, by hand or with a
+// purge.
 #pragma once
 
 #include <filesystem>

@@ -11,7 +11,8 @@ namespace eddy::storage {
 
 class Ballast {
  public:
-  // Releases what an earlier process has set aside. Requires that no other process uses `directory`.
+  // Releases what an earlier process has set aside. Requires that no other process uses
+  // `directory`.
   explicit Ballast(const std::string& directory) : path_(directory + "/BALLAST") { Release(); }
 
   // Holds nothing afterwards if the file system cannot allocate that much.

@@ -1,9 +1,9 @@
 // Keeps the loss of a part of the write-ahead log from turning back the row `removals`
 // (storage/identity.h). The node would look like an old snapshot, and refuse to serve.
 //
-// The file REMOVALS holds the row as the last sync has covered it, and replaces the row after such a
-// loss. A snapshot has the file of its own time, so it is still recognised. The tombstones that the
-// row vouches for must outlive the log too, so a changed row also has the memtables flushed.
+// The file REMOVALS holds the row as the last sync has covered it, and replaces the row after such
+// a loss. A snapshot has the file of its own time, so it is still recognised. The tombstones that
+// the row vouches for must outlive the log too, so a changed row also has the memtables flushed.
 //
 // One thread writes, and any thread syncs.
 #pragma once

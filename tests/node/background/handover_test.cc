@@ -165,7 +165,7 @@ TEST_F(HandoverTest, LeavesAPartitionAloneWhileItsOwnersAreAbsent) {
   handover_.OnScanned(context, std::move(page));
   handover_.Start(context);
 
-  const auto second = next_scan();
+  const std::optional<storage::StoreVerb> second = context.effects.verbs.back();
   ASSERT_EQ(partition_of(second.value()), foreign_[1]);
   handover_.OnScanned(context, {.id = second->id, .record = std::string()});
   EXPECT_FALSE(next_scan().has_value());

@@ -453,11 +453,6 @@ TEST_F(HintDeliveryTest, OnlyProgressRenewsTheNotice) {
   EXPECT_EQ(Notices(), std::vector{false});
 }
 
-TEST(Hint, IsNotAnnouncedWhileTheUpgradeIsHeld) {
-  Delivery delivery;
-  EXPECT_FALSE(delivery.bench.HasSent<wire::HintNotice>(Bench::Peer(3)));
-}
-
 TEST_F(HintDeliveryTest, ARoutineComparisonWaitsForAnnouncedHints) {
   bench_.Receive(away_, wire::HintNotice{.delivers = true});
   bench_.Sent<wire::TreeRequest>(Bench::Peer(2));

@@ -41,24 +41,6 @@ TEST(Forward, HandsTheRequestToAReplicaAndItsAnswerBack) {
   EXPECT_EQ(bench.node().operations_in_flight(), 0u);
 }
 
-TEST(Forward, GivesNumbersToAnOlderReplicaThatRefusesANamedQuorum) {
-  Bench bench(5);
-  bench.GrantLeases();
-  const auto [key, first, second] = FindElsewhere(bench.layout());
-  auto request = PutOf(key, "v");
-  request.quorum.w = wire::kAllReplicas;
-  const uint64_t ticket = bench.Submit(request);
-  const wire::ForwardRequest named = bench.Sent<wire::ForwardRequest>(first).at(0);
-  EXPECT_EQ(named.request.quorum.w, wire::kAllReplicas);
-  wire::ForwardReply refusal{.op = named.op};
-  refusal.reply.error = Error{Code::kInvalidArgument, "w = 255 can never be met with n = 3: lower"};
-  bench.Receive(first, refusal);
-  EXPECT_EQ(bench.Sent<wire::ForwardRequest>(first).at(0).request.quorum.w, 3);
-  ASSERT_EQ(bench.Reply(ticket), nullptr);
-  bench.Receive(first, refusal);
-  ASSERT_NE(bench.Reply(ticket), nullptr) << "a refusal of numbers is final";
-}
-
 TEST(Forward, TriesTheNextReplicaWhenOneHasNotDoneIt) {
   Bench bench(5);
   bench.GrantLeases();

@@ -83,14 +83,26 @@ TEST_F(RegionLossTest, WritesCountInTheRegionThatABucketIsLeaving) {
 }
 
 TEST_F(RegionLossTest, CorruptionIsMarkedOnceAndHidesNoGreaterLoss) {
-  const auto marked = WithCorruption({"", "patients"}, table_, {}).value();
+  const auto marked = WithCorruption({"", "patients"}, {}, table_, {}).value();
   EXPECT_THAT(marked.Names(), ElementsAre("", "patients"));
   EXPECT_FALSE(marked.Contains("orders"));
   EXPECT_TRUE(insight::LostBuckets::FromJson(marked.ToJson()).value().Of("carts").is_corruption);
-  EXPECT_FALSE(WithCorruption({"", "patients"}, table_, marked));
+  EXPECT_FALSE(WithCorruption({"", "patients"}, {}, table_, marked));
   ChangeTo({MemberIn("us", 3)});
   EXPECT_EQ(Lost(marked).Of("patients").region, "eu");
-  EXPECT_FALSE(WithCorruption({"locks"}, table_, Lost()));
+  EXPECT_FALSE(WithCorruption({"locks"}, {}, table_, Lost()));
+}
+
+TEST_F(RegionLossTest, LinearizableBucketsRefuseTheSlotsInWhichRecordsWereDropped) {
+  const auto token_in = [](uint64_t slot) { return ring::Token{slot << (64 - ring::kSlotBits)}; };
+  const auto first = WithCorruption({"locks", "patients"}, {7}, table_, {}).value();
+  EXPECT_TRUE(first.Of("locks").Refuses(token_in(7)));
+  EXPECT_FALSE(first.Of("locks").Refuses(token_in(8)));
+  EXPECT_FALSE(first.Of("patients").refuses);
+  EXPECT_FALSE(WithCorruption({"locks", "patients"}, {7}, table_, first));
+  const auto second = WithCorruption({"locks"}, {8}, table_, first).value();
+  EXPECT_TRUE(second.Of("locks").Refuses(token_in(7)));
+  EXPECT_TRUE(second.Of("locks").Refuses(token_in(8)));
 }
 
 TEST_F(RegionLossTest, ADrainedRegionLosesNothing) {

@@ -85,6 +85,7 @@ void WarnOfFullDisks(const GlobalOptions& global, const wire::NodeStatus& status
   const SpaceShortage shortage = FindSpaceShortage(global, status, insight::BytesReceivedIn(*plan));
   for (const std::string& warning : shortage.warnings) plan->at("warnings").push_back(warning);
   if (!shortage.full.empty()) (*plan)["full_nodes"] = shortage.full;
+  insight::WarnOfSmallNewNodes(plan);
 }
 
 void WarnOfShorterRecovery(const GlobalOptions& global, const wire::NodeStatus& status,

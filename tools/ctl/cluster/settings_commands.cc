@@ -151,7 +151,8 @@ ExitCode SetUndoHours(const GlobalOptions& global, const SetSettingOptions& opti
   if (!settings) return output.Fail(settings.error());
   const SettingSeen seen = FindSetting(*settings, name);
   std::vector<std::string> losses;
-  if (AnyKeepsHistory(*settings) && MayShortenHistory(global, hours)) {
+  // The node refuses 0, so there is nothing to confirm.
+  if (hours != 0 && AnyKeepsHistory(*settings) && MayShortenHistory(global, hours)) {
     losses.push_back(
         fmt::format("History older than {} h is deleted from the nodes.", hours.dump()));
   }

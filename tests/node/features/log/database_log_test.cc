@@ -164,7 +164,7 @@ TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
   EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
 }
 
-TEST_F(DatabaseLogTest, AReplicaThatFailsDuringAVoteGetsHintsOnceTheUpgradeIsFinished) {
+TEST_F(DatabaseLogTest, AReplicaThatFailsDuringAVoteGetsHints) {
   const auto miss_a_write = [&] {
     AnswerVote();
     bench_.Advance(std::chrono::milliseconds(25));
@@ -176,15 +176,6 @@ TEST_F(DatabaseLogTest, AReplicaThatFailsDuringAVoteGetsHintsOnceTheUpgradeIsFin
   };
   Increment();
   Elect();
-  EXPECT_FALSE(miss_a_write());
-  bench_.Receive(Bench::Peer(2),
-                 wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
-                                  .stage = {},
-                                  .settings = {},
-                                  .disk_format = storage::kFormatVersion,
-                                  .common_format = storage::kFormatVersion});
-  Increment();
-  AnswerReads();
   EXPECT_TRUE(miss_a_write());
   bench_.Sync();
   EXPECT_EQ(bench_.store().hints().usage().at(Bench::Peer(3)).rows, 1U) << "not the log's row";

@@ -42,6 +42,14 @@ class RespOrderTest : public testing::Test {
     return connection->TakeSent();
   }
   std::string Send(const std::string& bytes) { return Send(&connection_, bytes); }
+  // Without a quorum, a subscription does not wait for its place in the log.
+  void Subscribe(FakeConnection* connection, const std::string& channel) {
+    Send(connection, "SUBSCRIBE " + channel + "\r\n");
+    front_.has_quorum = false;
+    clients_.SendNotices(front_.now().monotonic, [](const wire::Send&) {});
+    front_.has_quorum = true;
+    Send(connection, "");
+  }
   std::string Answer(size_t request, wire::ClientReply reply) {
     auto done = std::move(front_.held.at(request));
     done(std::move(reply));
@@ -352,7 +360,7 @@ TEST_F(RespOrderTest, ANodeThatCannotReadClosesThoseWhoWaitForNews) {
   FakeConnection worker(&front_, Standalone());
   FakeConnection sentinel(&front_, Standalone());
   FakeConnection spread(&front_, {.clients = &clients_});
-  Send(&subscriber, "SUBSCRIBE news\r\n");
+  Subscribe(&subscriber, "news");
   Send(&spread, "SUBSCRIBE news\r\n");
   Send(&sentinel, "SUBSCRIBE +switch-master\r\n");
   Send(&worker, "BLPOP jobs 0\r\n");
@@ -390,8 +398,10 @@ TEST_F(RespOrderTest, AClientForgetsAKeyWhoseNextExpiryWasLookedUpTooLate) {
 }
 
 TEST_F(RespOrderTest, AMessageStaysBehindAnInvalidationThatWaitsForItsRead) {
+  Send("HELLO 3\r\n");
+  Subscribe(&connection_, "news");
   front_.AnswerNext({});
-  Send("HELLO 3\r\nSUBSCRIBE news\r\nCLIENT TRACKING ON\r\n");
+  Send("CLIENT TRACKING ON\r\n");
   front_.holds = true;
   Send("GET a\r\n");
   const std::string channel = std::string(node::kInvalidationPrefix) + "redis:0";
