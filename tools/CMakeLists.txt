@@ -26,7 +26,7 @@ eddy_library(eddy_tools
           backup/backup_history.cc backup/covered_times.cc backup/history_summary.cc
           backup/restore/rewound_nodes.cc
           backup/catalog/backup_marks.cc backup/catalog/backup_notes.cc backup/catalog/bucket_sources.cc
-          backup/catalog/cluster_lineage.cc
+          backup/catalog/backup_order.cc backup/catalog/cluster_lineage.cc
           backup/export/shown_values.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 #include <utility>
 
@@ -107,8 +108,30 @@ bool BackupKeeper::IsId(std::string_view id) {
 
 BackupKeeper::BackupKeeper(const std::string& data_dir, Make make)
     : directory_(data_dir + "/backup"),
+      digests_path_(data_dir + "/TABLE-DIGESTS"),
       make_(std::move(make)),
-      dropped_("no backup has begun since the node started") {}
+      dropped_("no backup has begun since the node started") {
+  if (make_) LoadDigests();
+}
+
+void BackupKeeper::LoadDigests() {
+  std::ifstream lines(digests_path_);
+  std::string name;
+  std::string xxh3;
+  for (fs::file_time_type::rep modified = 0; lines >> name >> modified >> xxh3;) {
+    if (eddy::Digest digest; !IdFromHex(xxh3, &digest.high, &digest.low)) continue;
+    digests_[name] = {.xxh3 = xxh3,
+                      .modified = fs::file_time_type(fs::file_time_type::duration(modified)),
+                      .backup = ""};
+  }
+}
+
+// A line that a crash or a full disk has cut off costs only one more read of its table.
+void BackupKeeper::SaveDigests() const {
+  std::ofstream lines(digests_path_);
+  for (const auto& [name, known] : digests_)
+    lines << name << ' ' << known.modified.time_since_epoch().count() << ' ' << known.xxh3 << '\n';
+}
 
 void BackupKeeper::RemoveLeftovers() {
   // What cannot be removed now is in nobody's way, and a Begin says so.
@@ -302,6 +325,7 @@ bool BackupKeeper::Drop(std::string why) {
   held_.reset();
   // What cannot be removed stays until the next one begins, or the next start.
   (void)Remove();
+  SaveDigests();
   holds_ = false;
   return true;
 }

@@ -106,9 +106,13 @@ class BackupKeeper {
                                             MonotonicTime now);
   [[nodiscard]] Status ListFiles(Held* held) const;
   [[nodiscard]] Status Remove();
+  // In a file, so that the first backup after a restart does not read every table.
+  void LoadDigests();
+  void SaveDigests() const;
   std::string DirectoryOf(const std::string& id) const { return directory_ + "/" + id; }
 
   const std::string directory_;
+  const std::string digests_path_;
   const Make make_;
 
   std::optional<Held> held_;

@@ -64,7 +64,8 @@ class DatabasesTest(CliTest):
                 self.assertEqual(ended.returncode, OK, ended)
                 self.redis.ask("SET", "key", "value")
                 self.assertEqual((self.redis.ask("CONFIG", "GET", "maxmemory")[1], self.redis.ask("TTL", "key")), (b"0", -1))
-                self.assertEqual(self.paste(ended.stderr), OK)
+                (command,) = self.proposed(ended.stderr)
+                self.assertEqual(self.type(command + " --yes"), OK)
                 for database in (0, 1):
                     self.redis.ask("SELECT", database)
                     self.assertEqual(self.redis.ask("CONFIG", "GET", "maxmemory")[1], b"20480")

@@ -466,7 +466,7 @@ class ExportTest(CliTest):
         self.ctl("put", self.key(), "elsewhere", "--bucket", self.key() + "2")
         every = self.ctl("export", "--all-buckets").splitlines()
         self.assertEqual(len([1 for line in every if json.loads(line)["bucket"].startswith(self.key())]), 2500)
-        self.assertEqual(self.ctl("export", "--bucket", "nothing in it"), b"")
+        self.ctl("export", "--bucket", "nothing in it", code=USAGE)
 
     def test_keys_that_are_absent_are_left_out(self):
         self.ctl("put", self.key(), "v", "--bucket", "b")

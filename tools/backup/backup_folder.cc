@@ -90,21 +90,6 @@ std::vector<FoundBackup> LookAtAll(const std::vector<std::string>& paths, PlaceM
 
 }  // namespace
 
-void IdentifyClusters(BackupList* list) {
-  constexpr size_t kDigits = 8;
-  for (auto backup = list->backups.begin(); backup != list->backups.end(); ++backup) {
-    if (!backup->manifest) continue;
-    const BackupManifest& manifest = *backup->manifest;
-    const auto earlier = std::find_if(list->backups.begin(), backup, [&](const FoundBackup& each) {
-      return each.manifest && each.manifest->IsOfSameCluster(manifest);
-    });
-    const std::string own = manifest.identity != Digest() || manifest.nodes.empty()
-                                ? IdToHex(manifest.identity.high, manifest.identity.low)
-                                : manifest.nodes.front().id.ToHex();
-    backup->cluster_id = earlier != backup ? earlier->cluster_id : own.substr(0, kDigits);
-  }
-}
-
 Result<BackupList> ListBackups(const std::string& directory, PlaceMemory* memory) {
   std::error_code error;
   if (!fs::is_directory(directory, error)) {

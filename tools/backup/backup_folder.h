@@ -34,19 +34,19 @@ std::unexpected<Error> SystemError(const std::string& what, const std::string& p
 struct FoundBackup {
   std::string path;
   Result<BackupManifest> manifest;
-  std::string cluster_id = {};  // see IdentifyClusters; empty without a manifest
+  // This and the tick are set by ArrangeBackups. Without a manifest, they are known only from a
+  // mark.
+  std::string cluster_id = {};
   BackupNotes notes = {};
+  uint64_t tick = 0;  // of its cut; 0: not known
 };
 
 struct BackupList {
-  std::vector<FoundBackup> backups;   // oldest first, that is by the names of their directories
-  std::vector<std::string> partials;  // paths, likewise
+  std::vector<FoundBackup> backups;   // oldest first (tools/backup/catalog/backup_order.h)
+  std::vector<std::string> partials;  // paths, sorted
   std::string hint = {};              // for a message, why a place that is not empty has no backup
+  std::string unread_newest_id = {};  // if one backup was read, and its cluster has a later one
 };
-
-// Gives the backups of each cluster one `cluster_id`: eight digits of the identity in the oldest of
-// them, or of the id of its first node if it has no identity.
-void IdentifyClusters(BackupList* list);
 
 // kInvalidArgument when there is no such directory. `directory` may also be a backup itself.
 // Manifests that `memory` has are not read again.

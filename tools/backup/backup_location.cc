@@ -12,6 +12,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/text.h"
+#include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/folder_place.h"
 #include "tools/backup/repository.h"
 #include "tools/backup/repository_place.h"
@@ -235,8 +236,18 @@ Result<FoundBackup> ChooseBackup(const BackupLocation& location, const BackupLis
     });
     if (found == list.backups.end()) return none(fmt::format("backup {}", id));
   }
-  if (!found->manifest) return std::unexpected(found->manifest.error());
-  return *found;
+  if (found->manifest) return *found;
+  Error error = found->manifest.error();
+  const auto before = BackupsBefore(list.backups, *found);
+  const auto readable =
+      std::find_if(list.backups.rbegin(), list.backups.rend(),
+                   [](const FoundBackup& each) { return each.manifest.has_value(); });
+  if (id.empty() && readable != list.backups.rend()) {
+    error.text = fmt::format(
+        "the newest backup cannot be read: {}. To use the last readable one, pass --backup {}",
+        error.text, (before.empty() ? *readable : *before.front()).manifest->id);
+  }
+  return std::unexpected(error);
 }
 
 }  // namespace eddy::tools

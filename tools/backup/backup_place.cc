@@ -95,15 +95,11 @@ std::set<std::string> IdsOfLastGood(const std::vector<FoundBackup>& backups) {
   return ids;
 }
 
-// A manifest that is newer, archived or on a failing mount may be intact and in use.
-Status CheckManifestsAreKnown(const std::vector<FoundBackup>& backups) {
+// A newer version may share files between its backups in other ways.
+Status CheckFormatsAreKnown(const std::vector<FoundBackup>& backups) {
   for (const FoundBackup& backup : backups) {
-    if (backup.manifest) continue;
-    const Error& error = backup.manifest.error();
-    if (error.code == Code::kWrongCluster || error.code == Code::kConflict ||
-        error.code == Code::kIo) {
-      return Fail(error.code, "nothing was removed: " + error.text);
-    }
+    if (!backup.manifest && backup.manifest.error().code == Code::kWrongCluster)
+      return Fail(Code::kWrongCluster, "nothing was removed: " + backup.manifest.error().text);
   }
   return {};
 }
@@ -113,7 +109,8 @@ void KeepBackupsOfOthers(const Thinning& thinning, const BackupMarks& marks,
                          std::vector<FoundBackup>* backups, PrunePlan* plan) {
   std::string own_cluster;
   for (const FoundBackup& backup : *backups) {
-    if (BackupIdIn(backup.path) == thinning.newest_id) own_cluster = backup.cluster_id;
+    if (backup.manifest && backup.manifest->id == thinning.newest_id)
+      own_cluster = backup.cluster_id;
   }
   for (FoundBackup& backup : std::exchange(*backups, {})) {
     // Nothing tells whose it is, and its files may be sound.
@@ -193,8 +190,13 @@ bool IsWithinRestore(const BackupManifest& backup) {
   return std::ranges::count(backup.without, kRestOfRestore) > 0;
 }
 
+bool HasDamagedManifest(const FoundBackup& backup) {
+  return !backup.manifest && backup.manifest.error().code == Code::kCorruption;
+}
+
 PruneReport PrunePlan::Report() const {
   PruneReport report;
+  report.warnings = warnings;
   for (const FoundBackup& backup : kept.backups) report.kept.push_back(backup.path);
   report.spared = spared;
   report.claimed = claimed;
@@ -211,14 +213,22 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options,
   std::vector<FoundBackup> backups = list.backups;
   std::erase_if(backups,
                 [](const FoundBackup& each) { return !IsBackupId(BackupIdIn(each.path)); });
-  if (Status known = CheckManifestsAreKnown(backups); !known) return std::unexpected(known.error());
+  if (Status known = CheckFormatsAreKnown(backups); !known) return std::unexpected(known.error());
   const std::string newest = backups.empty() ? "" : BackupIdIn(backups.back().path);
   const std::set<std::string> last_good = IdsOfLastGood(backups);
   PrunePlan plan;
   if (options.thinning) KeepBackupsOfOthers(*options.thinning, claims.marks, &backups, &plan);
-  const std::set<std::string> older_kept = IdsOfOlderKept(backups, options);
+  std::set<std::string> older_kept = IdsOfOlderKept(backups, options);
+  older_kept.insert(claims.needed_ids.begin(), claims.needed_ids.end());
   size_t newer = 0;
   for (const FoundBackup& backup : std::views::reverse(backups)) {
+    if (!backup.manifest && !HasDamagedManifest(backup)) {
+      plan.warnings.push_back(
+          "WARNING: a backup with an unreadable manifest stays, with all files that it may need, "
+          "until you delete that manifest: " +
+          backup.manifest.error().text);
+      continue;
+    }
     const std::string id = BackupIdIn(backup.path);
     const bool is_claimed = claims.marks.Has(id, BackupMark::kPin) || claims.held_ids.contains(id);
     const bool is_forgotten = backup.manifest && backup.cluster_id == options.forget;

@@ -106,7 +106,8 @@ struct PruneOptions {
 // What a place knows of its backups beside their documents.
 struct BackupClaims {
   BackupMarks marks = {};
-  std::set<std::string> held_ids = {};  // that a restore is reading
+  std::set<std::string> held_ids = {};    // that a restore is reading
+  std::set<std::string> needed_ids = {};  // by the place itself
 };
 
 struct PruneReport {
@@ -127,6 +128,9 @@ class BackupPlace {
   // kInvalidArgument if a folder or bucket does not exist, or the place is encrypted and no key
   // was given, or the reverse. kDenied for a wrong key.
   [[nodiscard]] virtual Result<BackupList> List() = 0;
+  // Likewise, but it may leave out the backups that a restore of this one would not read, or with
+  // an empty `id`, a restore of any cluster's newest.
+  [[nodiscard]] virtual Result<BackupList> ListNeeded(const std::string& /*id*/) { return List(); }
   // The path or URL that a backup with this id has.
   virtual std::string PathOf(const std::string& id) const = 0;
   [[nodiscard]] virtual Result<std::unique_ptr<LocalBackup>> Open(const FoundBackup& backup) = 0;
@@ -167,6 +171,8 @@ bool FollowsLoss(const BackupManifest& backup);
 // In BackupManifest::without: a restore had begun and not ended.
 inline constexpr const char* kRestOfRestore = "the rest of an unfinished restore";
 bool IsWithinRestore(const BackupManifest& backup);
+// Whether its manifest is known to be damaged, rather than out of reach.
+bool HasDamagedManifest(const FoundBackup& backup);
 
 struct PrunePlan {
   BackupList kept;
@@ -175,6 +181,7 @@ struct PrunePlan {
   std::vector<FoundBackup> spared;
   std::vector<std::string> claimed;
   std::vector<std::string> unmarked_ids;
+  std::vector<std::string> warnings;
 
   PruneReport Report() const;
 };
@@ -183,9 +190,10 @@ struct PrunePlan {
 // newest outside a restore. With those it keeps the last good backup of each bucket that they do
 // not cover. Pinned and held backups always stay.
 // Except when thinning, it keeps interrupted backups that are newer than all others, because the
-// next `create` reuses their files. Backups that were renamed are in neither part, nor are
-// those that stay with an unreadable manifest, as all do when thinning. Otherwise kCorruption if
-// one of the newest has such a manifest. kWrongCluster if any has a newer format.
+// next `create` reuses their files. Backups that were renamed are in neither part, nor are those
+// that stay with an unreadable manifest. Only one that has arrived whole and is damaged is ever
+// removed, and not by thinning; kCorruption if that is one of the newest. kWrongCluster if any has
+// a newer format.
 [[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options,
                                           const BackupClaims& claims);
 // Why nothing is pruned when a backup that would stay lacks this file.

@@ -18,6 +18,7 @@
 #include <fmt/format.h>
 
 #include "storage/rocks/durable_file.h"
+#include "tools/backup/catalog/backup_order.h"
 #include "tools/backup/store/directory_store.h"
 #include "tools/descriptor.h"
 
@@ -196,7 +197,7 @@ class FolderPlace final : public BackupPlace {
 
   Result<BackupList> List() override {
     auto list = ListBackups(directory_, memory_.get());
-    if (list) IdentifyClusters(&*list);
+    if (list) ArrangeBackups(&*list);
     return list;
   }
   std::string PathOf(const std::string& id) const override { return directory_ + "/" + id; }

@@ -47,13 +47,22 @@ Result<Result<BackupDocuments>> Repository::ReadDocuments(const StoredObject& ob
     const auto piece = store_->Read(object.name, stored.size(),
                                     std::min(kObjectReadBytes, object.bytes - stored.size()));
     if (!piece) {
-      if (piece.error().code != Code::kCorruption && piece.error().code != Code::kConflict)
-        return std::unexpected(piece.error());
-      return Result<Documents>(std::in_place, std::unexpected(piece.error()));
+      Error error = piece.error();
+      if (!IsFaultOfObject(error)) return std::unexpected(error);
+      if (error.code != Code::kConflict && error.code != Code::kUnavailable) error.code = Code::kIo;
+      return Result<Documents>(std::in_place, std::unexpected(error));
     }
     stored += *piece;
   }
   return Result<Documents>(std::in_place, DecodeDocuments(object.name, std::move(stored)));
+}
+
+bool Repository::IsFaultOfObject(const Error& error) {
+  // Each of these has used up its attempts. A store that is overloaded fails many.
+  constexpr int kUnavailableReadsMax = 32;
+  if (error.code == Code::kCorruption || error.code == Code::kConflict) return true;
+  if (error.code == Code::kUnavailable && ++unavailable_reads_ > kUnavailableReadsMax) return false;
+  return store_->List("leases/").has_value();
 }
 
 Result<BackupDocuments> Repository::DecodeDocuments(const std::string& name,

@@ -8,6 +8,7 @@
 // Objects with other names are somebody else's, and are ignored. Any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -44,10 +45,15 @@ class Repository {
   // Manifests and the marks of interrupted backups, oldest first.
   [[nodiscard]] Result<std::vector<StoredObject>> ListManifests();
   // kInvalidArgument if the object is encrypted and there is no key, or the reverse; kDenied for
-  // another key; kWrongCluster for a newer format; kConflict if it is archived; kCorruption.
-  // The outer error is the store's.
+  // another key; kWrongCluster for a newer format; kConflict if it is archived; kIo or kUnavailable
+  // if the store does not send it; kCorruption only if it has arrived whole. The outer error is the
+  // store's.
   [[nodiscard]] Result<Result<BackupDocuments>> ReadDocuments(const StoredObject& object);
   [[nodiscard]] Status WriteDocuments(const std::string& name, const BackupDocuments& documents);
+
+  // Whether a read has failed because of its object, such as one under a disabled KMS key, while
+  // the store itself works. May ask the store.
+  bool IsFaultOfObject(const Error& error);
 
   [[nodiscard]] Result<ObjectIndex> ListFiles();
   std::string NameOf(const std::string& node, const BackupFile& file) const;
@@ -67,6 +73,7 @@ class Repository {
 
   const std::unique_ptr<ObjectStore> store_;
   const std::optional<BackupKey> key_;
+  std::atomic<int> unavailable_reads_ = 0;
 };
 
 // Reads one file of a repository, in any order and on any thread. Requires Repository::Has.

@@ -26,6 +26,11 @@ class RepositoryCopy final : public LocalBackup {
         kept_(kept),
         folder_(std::move(folder)),
         directory_(folder_->path()) {}
+  ~RepositoryCopy() override {
+    if (kept_ != nullptr) kept_->TakeBack(directory_);
+  }
+  RepositoryCopy(const RepositoryCopy&) = delete;
+  RepositoryCopy& operator=(const RepositoryCopy&) = delete;
 
   const std::string& directory() const override { return directory_; }
   bool is_copy() const override { return true; }
@@ -52,19 +57,22 @@ class RepositoryCopy final : public LocalBackup {
           missing.push_back(FlawOfMissing(node.name, file));
           continue;
         }
-        wanted.push_back(
-            {node.name, file,
-             kept_ != nullptr ? kept_->Want(node.name, file) : PathOf(node.name, file)});
+        wanted.push_back(Want(node.name, file));
       }
     }
-    if (Status fits = MakeSpace(wanted); !fits) return std::unexpected(fits.error());
-    auto flaws = DownloadFiles(&repository_, wanted, progress);
+    std::vector<WantedFile> absent = wanted;
+    if (kept_ != nullptr)
+      std::erase_if(absent, [this](const WantedFile& each) { return kept_->IsLent(each.path); });
+    if (Status fits = MakeSpace(absent); !fits) return std::unexpected(fits.error());
+    const bool retries = kept_ == nullptr || !kept_->accepts_damage();
+    auto flaws = DownloadFiles(&repository_, std::move(absent), retries, progress);
     if (!flaws) return flaws;
     flaws->insert(flaws->begin(), missing.begin(), missing.end());
     if (kept_ == nullptr) return flaws;
     for (const WantedFile& each : wanted) {
-      const Status linked = LinkFile(each.path, PathOf(each.node, each.file));
-      if (!linked) return std::unexpected(linked.error());
+      if (!progress(0)) return Fail(Code::kUnavailable, "interrupted");
+      const Status lent = kept_->Lend(each.path, each.cipher, PathOf(each.node, each.file));
+      if (!lent) return std::unexpected(lent.error());
     }
     return flaws;
   }
@@ -77,6 +85,14 @@ class RepositoryCopy final : public LocalBackup {
  private:
   std::string PathOf(const std::string& node, const BackupFile& file) const {
     return fmt::format("{}/{}/{}", directory_, node, file.name);
+  }
+
+  WantedFile Want(const std::string& node, const BackupFile& file) const {
+    if (kept_ == nullptr) return {.node = node, .file = file, .path = PathOf(node, file)};
+    const StoredObject& object = index_->at(repository_.NameOf(node, file));
+    WantedFile wanted{.node = node, .file = file, .path = kept_->Want(object)};
+    if (const auto& key = repository_.key()) wanted.cipher.emplace(*key, object.name);
+    return wanted;
   }
 
   Status MakeSpace(const std::vector<WantedFile>& wanted) const {

@@ -14,7 +14,7 @@
 namespace eddy::tools {
 
 // `repository` and `kept` must outlive the copy. Unless `kept` is null, the files are downloaded
-// there, and the copy has hard links to them.
+// there, and the copy borrows them.
 [[nodiscard]] Result<std::unique_ptr<LocalBackup>> MakeRepositoryCopy(
     Repository* repository, const BackupDocuments& documents, const std::string& work_directory,
     KeptDownload* kept);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <map>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -10,6 +12,8 @@
 
 #include <fmt/format.h>
 
+#include "tools/backup/catalog/backup_order.h"
+#include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/repository.h"
 #include "tools/backup/repository_copy.h"
 #include "tools/backup/store/encryption.h"
@@ -70,87 +74,52 @@ std::string HintAtFolderLayout(ObjectStore* store) {
          "Copy it to a local directory, as with 'aws s3 sync', and name that";
 }
 
-// The first backup of all nodes after the one at `path`; null if there is none.
+// The first backup of all nodes after `backup`, which is one of `backups`; null if there is none.
 const FoundBackup* NextBackupOfAllNodes(const std::vector<FoundBackup>& backups,
-                                        const std::string& path) {
-  const auto next = std::ranges::find_if(backups, [&](const FoundBackup& backup) {
-    return backup.path > path && backup.manifest && backup.manifest->without.empty();
-  });
+                                        const FoundBackup& backup) {
+  const auto next = std::find_if(
+      std::ranges::find(backups, backup.path, &FoundBackup::path), backups.end(),
+      [](const FoundBackup& each) { return each.manifest && each.manifest->without.empty(); });
   return next == backups.end() ? nullptr : &*next;
 }
 
-// Leaves only the objects that no backup before the one that was `uploaded_by` then can need.
-void SpareObjectsUpTo(WallTime uploaded_by, ObjectIndex* garbage) {
-  std::erase_if(*garbage, [&](const auto& entry) {
-    const auto& [name, object] = entry;
-    // A node's replacement can have the same ones.
-    const bool may_recur = name.contains("/CURRENT.") || name.contains("/OPTIONS-");
-    return may_recur || object.modified <= uploaded_by;
-  });
+// Without them, the time up to which objects are spared would advance with each pruning.
+std::set<std::string> SuccessorsOfUnreadable(const std::vector<FoundBackup>& backups,
+                                             const PruneOptions& options) {
+  std::set<std::string> ids;
+  for (const FoundBackup& backup : backups) {
+    if (backup.manifest || (HasDamagedManifest(backup) && !options.thinning)) continue;
+    if (const FoundBackup* const next = NextBackupOfAllNodes(backups, backup))
+      ids.insert(next->manifest->id);
+  }
+  return ids;
 }
 
-// Without that, the time up to which objects are spared would advance with each round.
-void PinSuccessorsOfDamaged(const std::vector<FoundBackup>& backups, Thinning* thinning) {
+// Spares all that a backup may need whose list of files cannot be read. A node never gets a deleted
+// table file or log back. So if such a file is in that backup, it is either in the next readable
+// backup of all nodes, or was last uploaded before that one.
+void SpareObjectsOfUnreadable(std::vector<FoundBackup> backups, const PrunePlan& plan,
+                              const std::vector<StoredObject>& manifests, ObjectIndex* garbage) {
+  std::erase_if(backups, [&](const FoundBackup& backup) {
+    return std::ranges::count(plan.removed.backups, backup.path, &FoundBackup::path) > 0;
+  });
+  const auto stored_at = [&](const FoundBackup& backup) {
+    return std::ranges::find(manifests, ManifestObjectAt(backup.path), &StoredObject::name)
+        ->modified;
+  };
   for (const FoundBackup& backup : backups) {
     if (backup.manifest) continue;
-    if (const FoundBackup* const next = NextBackupOfAllNodes(backups, backup.path))
-      thinning->pinned_ids.push_back(next->manifest->id);
-  }
-}
-
-// A backup that stays with a damaged manifest keeps its objects as an archived one does.
-void SpareObjectsOfDamaged(const BackupList& list, const PrunePlan& plan,
-                           const std::vector<StoredObject>& manifests, ObjectIndex* garbage) {
-  for (const FoundBackup& backup : list.backups) {
-    if (backup.manifest ||
-        std::ranges::count(plan.removed.backups, backup.path, &FoundBackup::path) > 0)
-      continue;
-    const FoundBackup* const next = NextBackupOfAllNodes(plan.kept.backups, backup.path);
+    const FoundBackup* const next = NextBackupOfAllNodes(backups, backup);
     if (next == nullptr) return garbage->clear();
-    SpareObjectsUpTo(
-        std::ranges::find(manifests, ManifestObjectAt(next->path), &StoredObject::name)->modified,
-        garbage);
+    const WallTime uploaded_by = std::max(stored_at(backup), stored_at(*next));
+    std::erase_if(*garbage, [&](const auto& entry) {
+      const auto& [name, object] = entry;
+      // A node's replacement can have the same ones.
+      const bool may_recur = name.contains("/CURRENT.") || name.contains("/OPTIONS-");
+      return may_recur || object.modified <= uploaded_by;
+    });
   }
 }
-
-// Lets thinning continue beside archived manifests, whose lists of files cannot be read.
-//
-// A node never gets a deleted table file or log back. So if such a file is in an archived backup,
-// it is either in the next readable backup of all nodes, or was last uploaded before that one.
-class ArchivedBackups {
- public:
-  // Takes them out of the list and pins their successor. Does nothing if there is none.
-  ArchivedBackups(const std::vector<StoredObject>& manifests, BackupList* list,
-                  Thinning* thinning) {
-    std::vector<FoundBackup>& backups = list->backups;
-    const auto last = std::find_if(backups.rbegin(), backups.rend(), IsArchived);
-    if (last == backups.rend()) return;
-    const FoundBackup* const next = NextBackupOfAllNodes(backups, last->path);
-    if (next == nullptr) return;
-    newest_path_ = last->path;
-    uploaded_by_ =
-        std::ranges::find(manifests, ManifestObjectAt(next->path), &StoredObject::name)->modified;
-    thinning->pinned_ids.push_back(next->manifest->id);
-    std::erase_if(backups, IsArchived);
-  }
-
-  void Spare(ObjectIndex* garbage, PruneReport* report) const {
-    if (newest_path_.empty()) return;
-    SpareObjectsUpTo(uploaded_by_, garbage);
-    report->warnings.push_back(
-        fmt::format("WARNING: {} is archived, so all objects of its age stay. Retrieve or delete "
-                    "the archived manifests, and exclude this prefix from the lifecycle rule.",
-                    newest_path_));
-  }
-
- private:
-  static bool IsArchived(const FoundBackup& backup) {
-    return !backup.manifest && backup.manifest.error().code == Code::kConflict;
-  }
-
-  std::string newest_path_;
-  WallTime uploaded_by_;
-};
 
 class RepositorySink final : public BackupSink {
  public:
@@ -217,7 +186,9 @@ class RepositoryWriter final : public BackupWriter {
 
   void TrustStoredFiles() override { trusts_ = true; }
 
-  std::string warning() const override { return reuse_.warning(); }
+  std::string warning() const override {
+    return reuse_.warning().empty() ? repository_.store().warning() : reuse_.warning();
+  }
 
   std::optional<std::string> DirectoryOf(const std::string&) const override { return std::nullopt; }
 
@@ -240,8 +211,15 @@ class RepositoryWriter final : public BackupWriter {
     const std::string name = kManifestsFolder + manifest.id;
     Status done = lease_.Keep();
     if (done) done = repository_.WriteDocuments(name, documents);
-    if (done) repository_.store().TryRemove(name + kPartialSuffix);
-    return done;
+    if (!done) return done;
+    repository_.store().TryRemove(name + kPartialSuffix);
+    // Without this mark, the manifest is only read more often.
+    if (manifest.history && manifest.identity != Digest()) {
+      const BackupOrigin origin{.cluster_id = ClusterIdOf(manifest),
+                                .tick = manifest.history->tick};
+      (void)repository_.WriteDocuments(ObjectOfOrigin(manifest.id, origin), {});
+    }
+    return {};
   }
 
  private:
@@ -280,13 +258,8 @@ class RepositoryPlace final : public BackupPlace {
   RepositoryPlace(const RepositoryPlace&) = delete;
   RepositoryPlace& operator=(const RepositoryPlace&) = delete;
 
-  Result<BackupList> List() override {
-    const auto objects = repository_.ListManifests();
-    if (!objects) return std::unexpected(objects.error());
-    auto list = ListOf(*objects);
-    if (list && objects->empty()) list->hint = HintAtFolderLayout(&repository_.store());
-    return list;
-  }
+  Result<BackupList> List() override { return ListAndExplain(std::nullopt); }
+  Result<BackupList> ListNeeded(const std::string& id) override { return ListAndExplain(id); }
 
   std::string PathOf(const std::string& id) const override {
     return repository_.store().PathOf(kManifestsFolder + id);
@@ -321,7 +294,13 @@ class RepositoryPlace final : public BackupPlace {
                                               const std::optional<BackupList>& earlier) override {
     const Status marked = repository_.WriteDocuments(kManifestsFolder + id + kPartialSuffix, {});
     if (!marked) return std::unexpected(marked.error());
-    auto reusable = earlier ? repository_.ListFiles() : ObjectIndex();
+    // A store that refuses the last manifest, as under a disabled KMS key, refuses its files too.
+    const auto is_refused = [](const FoundBackup& last) {
+      return !last.manifest && last.manifest.error().code == Code::kIo;
+    };
+    const bool reuses =
+        earlier && (earlier->backups.empty() || !is_refused(earlier->backups.back()));
+    auto reusable = reuses ? repository_.ListFiles() : ObjectIndex();
     if (!reusable) return std::unexpected(reusable.error());
     auto writer =
         std::make_unique<RepositoryWriter>(&repository_, &*lease_, options_, std::move(*reusable));
@@ -351,21 +330,17 @@ class RepositoryPlace final : public BackupPlace {
       manifests = repository_.ListManifests();
     }
     if (!manifests) return std::unexpected(manifests.error());
-    auto list = ListOf(*manifests);
+    const auto list = ListOf(*manifests, std::nullopt);
     if (!list) return std::unexpected(list.error());
-    const auto claims = ListClaims();
+    auto claims = ListClaims();
     if (!claims) return std::unexpected(claims.error());
-    PruneOptions rules = options;
-    std::optional<ArchivedBackups> archived;
-    if (rules.thinning) archived.emplace(*manifests, &*list, &*rules.thinning);
-    if (rules.thinning) PinSuccessorsOfDamaged(list->backups, &*rules.thinning);
-    const auto plan = PlanPrune(*list, rules, *claims);
+    claims->needed_ids = SuccessorsOfUnreadable(list->backups, options);
+    const auto plan = PlanPrune(*list, options, *claims);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
     auto garbage = FindGarbage(plan->kept, *manifests, options);
     if (!garbage) return std::unexpected(garbage.error());
-    if (archived) archived->Spare(&*garbage, &report);
-    SpareObjectsOfDamaged(*list, *plan, *manifests, &*garbage);
+    SpareObjectsOfUnreadable(list->backups, *plan, *manifests, &*garbage);
 
     // Manifests go first, so that no listed backup ever lacks an object.
     std::vector<std::string> names;
@@ -426,38 +401,114 @@ class RepositoryPlace final : public BackupPlace {
                             PathOf(options_.only_id), repository_.store().PathOf("")));
   }
 
-  Result<BackupList> ListOf(const std::vector<StoredObject>& objects) {
+  // `needed_by`: as the id of ListNeeded; nullopt: all manifests are read.
+  Result<BackupList> ListAndExplain(const std::optional<std::string>& needed_by) {
+    const auto objects = repository_.ListManifests();
+    if (!objects) return std::unexpected(objects.error());
+    auto list = ListOf(*objects, needed_by);
+    if (list && objects->empty()) list->hint = HintAtFolderLayout(&repository_.store());
+    return list;
+  }
+
+  Result<BackupList> ListOf(const std::vector<StoredObject>& objects,
+                            const std::optional<std::string>& needed_by) {
     BackupList list;
     std::set<std::string> versions;
+    std::vector<StoredObject> manifests;
     for (const StoredObject& object : objects) {
       std::string path = repository_.store().PathOf(object.name);
       if (!options_.only_id.empty() && path != PathOf(options_.only_id)) continue;
-      if (path.ends_with(kPartialSuffix)) {
+      if (!path.ends_with(kPartialSuffix)) {
+        manifests.push_back(object);
+        versions.insert(VersionOf(object));
+      } else if (manifests.empty() || manifests.back().name + kPartialSuffix != object.name) {
+        // A bucket with versioning still has the mark of each finished backup.
         list.partials.push_back(std::move(path));
-        continue;
       }
-      const std::string& version = *versions.insert(VersionOf(object)).first;
-      if (auto known = options_.memory->FindManifest(version)) {
-        list.backups.push_back({.path = std::move(path),
-                                .manifest = std::move(known->manifest),
-                                .notes = std::move(known->notes)});
-        continue;
-      }
-      const auto documents = repository_.ReadDocuments(object);
-      if (!documents) return std::unexpected(documents.error());
-      auto manifest = ManifestIn(*documents);
-      BackupNotes notes;
-      if (manifest && (*documents)->contains(kNotesFileName))
-        notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
-      if (manifest) options_.memory->AddManifest(version, {*manifest, notes});
-      if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
-      list.backups.push_back(
-          {.path = std::move(path), .manifest = std::move(manifest), .notes = std::move(notes)});
     }
     options_.memory->KeepOnlyManifests(versions);
-    if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());
-    IdentifyClusters(&list);
+    Status done = needed_by ? ReadNeeded(manifests, *needed_by, &list) : ReadAll(manifests, &list);
+    if (done) done = CheckKey(list, objects);
+    if (!done) return std::unexpected(done.error());
+    NameOriginsOfUnreadable(&list);
+    ArrangeBackups(&list);
     return list;
+  }
+
+  Status ReadAll(const std::vector<StoredObject>& manifests, BackupList* list) {
+    for (const StoredObject& object : manifests) {
+      if (Status read = ReadInto(object, list); !read) return read;
+    }
+    return {};
+  }
+
+  // Reads each cluster's manifests from the newest, until one needs no earlier backup.
+  Status ReadNeeded(const std::vector<StoredObject>& manifests, const std::string& id,
+                    BackupList* list) {
+    if (manifests.size() < 2) return ReadAll(manifests, list);
+    const BackupMarks marks = BackupMarks::List(&repository_.store()).value_or(BackupMarks());
+    // By cluster and tick. Only its manifest tells whose an unmarked backup is.
+    std::map<std::string, std::multimap<uint64_t, const StoredObject*>> marked;
+    std::vector<StoredObject> unmarked;
+    for (const StoredObject& object : manifests) {
+      const auto origin = marks.OriginOf(BackupIdIn(object.name));
+      if (origin) marked[origin->cluster_id].emplace(origin->tick, &object);
+      if (!origin) unmarked.push_back(object);
+    }
+    if (!id.empty()) {
+      const auto named = std::ranges::find(manifests, kManifestsFolder + id, &StoredObject::name);
+      if (named == manifests.end()) return ReadAll(manifests, list);
+      if (Status read = ReadInto(*named, list); !read) return read;
+      if (list->backups.back().manifest && !NeedsNoEarlierBackup(list->backups.back())) {
+        list->backups.clear();
+        return ReadAll(manifests, list);
+      }
+      const auto origin = marks.OriginOf(id);
+      const StoredObject& newest =
+          origin ? *marked.at(origin->cluster_id).rbegin()->second : manifests.back();
+      if (newest.name != named->name) list->unread_newest_id = BackupIdIn(newest.name);
+      return {};
+    }
+    for (const auto& [cluster, objects] : marked) {
+      for (const auto& [tick, object] : std::views::reverse(objects)) {
+        if (Status read = ReadInto(*object, list); !read) return read;
+        if (NeedsNoEarlierBackup(list->backups.back())) break;
+      }
+    }
+    return ReadAll(unmarked, list);
+  }
+
+  // Fails only if the store as a whole does.
+  Status ReadInto(const StoredObject& object, BackupList* list) {
+    std::string path = repository_.store().PathOf(object.name);
+    if (auto known = options_.memory->FindManifest(VersionOf(object))) {
+      list->backups.push_back({.path = std::move(path),
+                               .manifest = std::move(known->manifest),
+                               .notes = std::move(known->notes)});
+      return {};
+    }
+    const auto documents = repository_.ReadDocuments(object);
+    if (!documents) return std::unexpected(documents.error());
+    auto manifest = ManifestIn(*documents);
+    BackupNotes notes;
+    if (manifest && (*documents)->contains(kNotesFileName))
+      notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
+    if (manifest) options_.memory->AddManifest(VersionOf(object), {*manifest, notes});
+    if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
+    list->backups.push_back(
+        {.path = std::move(path), .manifest = std::move(manifest), .notes = std::move(notes)});
+    return {};
+  }
+
+  void NameOriginsOfUnreadable(BackupList* list) {
+    std::optional<BackupMarks> marks;
+    for (FoundBackup& backup : list->backups) {
+      if (backup.manifest) continue;
+      if (!marks) marks = BackupMarks::List(&repository_.store()).value_or(BackupMarks());
+      const BackupOrigin origin = marks->OriginOf(BackupIdIn(backup.path)).value_or(BackupOrigin());
+      backup.cluster_id = origin.cluster_id;
+      backup.tick = origin.tick;
+    }
   }
 
   // It includes the key, so that a manifest in the memory does not hide a wrong one.

@@ -43,8 +43,8 @@ constexpr auto kNamedZones = std::to_array<NamedZone>(
      {"akdt", -480}, {"hst", -600}, {"cst", -360}, {"cst", 480},  {"ist", 330},  {"ist", 120},
      {"ist", 60},    {"ast", -240}, {"ast", 180}});
 
-// How programs write a time, as formats of strptime: what precedes the time of day, and what follows
-// it and its zone. The first form that reads the whole text is used.
+// How programs write a time, as formats of strptime: what precedes the time of day, and what
+// follows it and its zone. The first form that reads the whole text is used.
 struct TimeForm {
   enum class Clock : uint8_t { kWithColons, kDigitsOnly, kNone };
 

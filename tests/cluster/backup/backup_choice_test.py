@@ -42,7 +42,7 @@ class ChoiceCase(unittest.TestCase):
 
 
 class ClustersTest(ChoiceCase):
-    def test_a_successor_needs_no_flag_until_its_ancestor_turns_out_to_live(self):
+    def test_a_restore_asks_between_a_cluster_and_one_that_was_restored_from_it(self):
         first, second = self.start(), self.start()
         first.put_new({"order": "paid"})
         self.backup(first, "create")
@@ -52,7 +52,8 @@ class ClustersTest(ChoiceCase):
         ancestor, successor = self.backup(first, "list")["backups"]
         self.assertEqual(successor["ancestors"], {ancestor["cluster_id"]: ancestor["id"]})
         third = self.start()
-        self.assertEqual(self.backup(third, "restore", "--plan")["path"], successor["path"])
+        self.backup(third, "restore", "--plan", code=REFUSED)
+        self.assertEqual(self.backup(second, "restore", "--plan")["path"], successor["path"])
         self.assertEqual(self.backup(first, "restore", "--plan")["path"], ancestor["path"])
 
         with BackupService(first, self.place) as service:
@@ -264,14 +265,15 @@ class CoverageTest(ChoiceCase):
         self.assertEqual((whole["uncovered_buckets"], newest["uncovered_buckets"]), ([], ["locks", "pages"]))
 
         target = self.start()
-        restored = self.backup(target, "restore", "--exact", "--yes")
+        restored = self.backup(target, "restore", "--exact", "--yes", code=PARTIAL)
         self.assertEqual(restored["earlier_backups"], [{"path": whole["path"], "buckets": ["bank", "locks", "pages"]}])
+        self.assertEqual(restored["left_behind"], {newest["id"]: ["bank"]})
         counts = [self.count(target, *each) for each in (("default", "new"), ("pages", "old"), ("locks", "old"), ("bank", "old"))]
         self.assertEqual((counts, self.count(target, "bank", "new")), ([len(self.KEYS)] * 4, 0))
-        for bucket, source in (("pages", whole), ("bank", newest)):
-            self.assertEqual(self.backup(target, "restore", "--bucket", bucket)["path"], source["path"])
+        for bucket, earlier in (("pages", [whole["path"]]), ("bank", [])):
+            self.assertEqual([each["path"] for each in self.backup(target, "restore", "--bucket", bucket)["earlier_backups"]], earlier)
         self.assertEqual(self.count(target, "bank", "new"), len(self.KEYS))
-        self.assertEqual(self.backup(target, "restore", "--up-to", newest["id"])["uncovered_buckets"], [])
+        self.assertEqual(self.backup(target, "restore", "--up-to", newest["id"], code=PARTIAL)["uncovered_buckets"], [])
 
         os.rename(whole["path"], os.path.join(self.folder, "elsewhere"))
         self.assertEqual(self.backup(target, "restore", code=PARTIAL)["uncovered_buckets"], ["locks", "pages"])
@@ -302,8 +304,6 @@ class CoverageTest(ChoiceCase):
         said = self.ctl(target, "backup", "restore", self.place).stderr.decode()
         self.assertIn(f"bucket 'cache' from backup {whole['id']}", said)
         self.assertEqual([self.count(target, *each) for each in (("cache", "old"), ("default", "new"))], [len(self.KEYS)] * 2)
-        newer = self.type(target, re.search("the later backup has: (.*)", said)[1], code=PARTIAL)
-        self.assertIn(b"the lost keys of bucket 'cache' are not in", newer.stderr)
         self.assertEqual(self.count(target, "cache", "new"), len(self.KEYS))
         # As in a backup of version 0.5.
         newest = self.backup(n1, "list")["backups"][-1]["path"]

@@ -102,8 +102,6 @@ class ServiceTest(RunCase):
         done(node.ctl("compact"))
         with open(max(glob.glob(self.backup(node, "create")["path"] + "/n1/*.sst"), key=os.path.getsize), "r+b") as table:
             table.write(b"damage")
-        self.backup(node, "verify", code=harness.UNHEALTHY)
-        self.assertIn("is damaged", str(backup_findings(node)))
         service = self.serve(node)
         service.wait_for("damaged", since=0)
         service.wait_for("verified", since=0)

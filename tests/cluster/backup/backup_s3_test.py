@@ -35,6 +35,39 @@ class BackupS3Test(S3BackupCase):
     def largest(self):
         return max(self.s3.objects, key=lambda name: len(self.s3.objects[name]))
 
+    def test_an_unreadable_manifest_costs_only_its_own_backup(self):
+        old = self.backup("create")
+        self.s3.unreadable = set(self.s3.objects)
+        self.s3.fault = lambda request: self.s3.unreadable.discard(request.key) if request.method == "PUT" else None
+        new = self.backup("create")
+        with harness.Cluster(1) as fresh:
+            self.assertEqual(self.backup("restore", node=fresh.nodes[0])["path"], new["path"])
+        self.assertEqual(self.backup("prune", "--keep", "1")["removed"], [])
+        self.assertIn(old["id"], [name.rpartition("/")[2] for name in self.s3.objects])
+
+    def test_a_restore_does_not_pass_over_a_newer_unreadable_backup(self):
+        old, new = self.backup("create"), self.backup("create")
+        self.s3.unreadable = {name for name in self.s3.objects if name.endswith("/" + new["id"])}
+        with harness.Cluster(1) as fresh:
+            self.fails(FAILED, "pass --backup " + old["id"], "restore", node=fresh.nodes[0])
+            self.backup("restore", "--backup", old["id"], node=fresh.nodes[0])
+
+    def test_create_fetches_a_file_again_that_verify_has_found_damaged(self):
+        self.backup("create")
+        name = self.largest()
+        self.s3.objects[name] = self.s3.objects[name][:-1000] + bytes(1000)
+        self.backup("verify", code=harness.UNHEALTHY)
+        self.backup("create")
+        self.backup("verify")
+
+    def test_a_planned_restore_of_an_encrypted_backup_leaves_no_plain_text(self):
+        key = self.new_key()
+        self.backup("create", *key)
+        self.backup("restore", "--plan", *key)
+        kept = [path for path in pathlib.Path(self.work).rglob("*") if path.is_file()]
+        self.assertTrue(kept)
+        self.assertEqual([path for path in kept if SECRET in path.read_bytes()], [])
+
     def start_and_stall_in_second_part(self, *words):
         reached = threading.Event()
 

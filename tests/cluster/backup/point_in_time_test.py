@@ -372,7 +372,7 @@ class TwoClustersTest(PastCase):
         self.ctl("put", "key", "mistake", "--bucket", "carts")
         done(twin.ctl("backup", "create", self.backups, seconds=120))
         ours = self.backup("create")["id"]
-        self.assertRegex(self.refusal("carts", moment, "--overwrite", "--yes"), f"this one, has backups from {ours}.* --cluster ")
+        self.assertRegex(self.refusal("carts", moment, "--overwrite", "--yes"), "this one, made its last backup at .* --cluster ")
         self.restore("carts", moment, "--backup", ours, "--overwrite", "--yes")
         self.assertEqual(self.node.get("key", "--bucket", "carts"), "ours")
 

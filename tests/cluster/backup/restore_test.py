@@ -157,6 +157,7 @@ class ReleasedVersionsTest(RestoreCase):
             self.assert_all(cluster.nodes[0])
 
     def test_checkpoints_that_were_masked_for_an_older_eddyctl(self):
+        """A node of 0.6 gave them to an eddyctl that named format 15 or 19 in backup.begin."""
         for name in ("masked", "masked-2"):
             with self.subTest(name), Cluster(1) as cluster:
                 with tarfile.open(os.path.join(GOLDEN, name + ".tar.xz")) as archive:

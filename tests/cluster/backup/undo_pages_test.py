@@ -5,7 +5,7 @@ import pathlib
 import shutil
 import unittest
 
-from harness import OK, Cluster, may_mount, wait_until
+from harness import OK, USAGE, Cluster, may_mount, wait_until
 
 FAULTS = ("--enable-fault-injection",)
 
@@ -49,7 +49,7 @@ class UndoPagesTest(unittest.TestCase):
         node.restart()
         self.assertEqual(window(node)["since"], since)
         asked = node.ctl("compact", "--purge")
-        self.assertEqual((asked.returncode, b"point_in_time" in asked.stderr), (harness.USAGE, True), asked)
+        self.assertEqual((asked.returncode, b"point_in_time" in asked.stderr), (USAGE, True), asked)
         self.ctl(node, "compact", "--purge", "--yes")
         self.assertGreater(window(node)["since"], since)
         node.stop()

@@ -61,6 +61,28 @@ class BackupKeeperTest : public ::testing::Test {
   int made_ = 0;
 };
 
+TEST_F(BackupKeeperTest, ReadsNoTableAgainAfterARestart) {
+  const Json table = {{"id", "b1"}, {"file", "000007.sst"}};
+  Ask("backup.begin", {{"id", "b1"}});
+  const Json digest = Ask("backup.digest", table);
+  const auto modified = fs::last_write_time(directory_ / "backup/b1/000007.sst");
+  Ask("backup.release", {{"id", "b1"}});
+
+  // Another content shows whether the table is read.
+  large_.front() = 'z';
+  BackupKeeper restarted(directory_.path().string(), [&](const std::string& path, uint32_t) {
+    Status made = Make(path);
+    fs::last_write_time(path + "/000007.sst", modified);
+    return made;
+  });
+  const auto ask = [&](const std::string& call, const Json& arguments) {
+    return restarted.Run({.id = {1, 2}, .call = call, .arguments = arguments.dump()}, now_,
+                         no_room_);
+  };
+  ask("backup.begin", {{"id", "b1"}});
+  EXPECT_EQ(Json::parse(ask("backup.digest", table).result), digest);
+}
+
 TEST_F(BackupKeeperTest, GivesItsFilesInPiecesThatMakeThemWhole) {
   EXPECT_EQ(Refused("backup.begin", {{"id", "b1"}, {"existing", true}}).code, Code::kConflict);
   const Json begun = Ask("backup.begin", {{"id", "b1"}});

@@ -1,7 +1,6 @@
 #include "tools/backup/catalog/bucket_sources.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "tools/backup/backup_place.h"
 
@@ -44,12 +43,36 @@ bool CoversGroup(const FoundBackup& backup, const BucketGroup& group) {
 
 const FoundBackup* LastBackupOfGroup(std::span<const FoundBackup> backups,
                                      const FoundBackup& chosen, const BucketGroup& group) {
-  for (const FoundBackup& backup : std::views::reverse(backups)) {
-    if (backup.manifest && backup.cluster_id == chosen.cluster_id &&
-        backup.manifest->id < chosen.manifest->id && CoversGroup(backup, group))
-      return &backup;
+  for (const FoundBackup* const backup : BackupsBefore(backups, chosen)) {
+    if (CoversGroup(*backup, group)) return backup;
   }
   return nullptr;
+}
+
+// Those after `last` that have the latest copy of some node.
+std::vector<const FoundBackup*> PartialBackupsAfter(std::span<const FoundBackup> backups,
+                                                    const FoundBackup& chosen,
+                                                    const FoundBackup* last) {
+  std::set<NodeId> copied;
+  const auto adds_node = [&](const FoundBackup& backup) {
+    const size_t before = copied.size();
+    for (const BackupNode& node : backup.manifest->nodes) copied.insert(node.id);
+    return copied.size() > before;
+  };
+  adds_node(chosen);
+  std::vector<const FoundBackup*> partial;
+  for (const FoundBackup* const backup : BackupsBefore(backups, chosen)) {
+    if (backup == last) break;
+    if (adds_node(*backup)) partial.push_back(backup);
+  }
+  return partial;
+}
+
+void AddBucketSource(const FoundBackup* backup, const BucketGroup& group,
+                     std::vector<BucketSources::Earlier>* sources) {
+  auto source = std::ranges::find(*sources, backup, &BucketSources::Earlier::backup);
+  if (source == sources->end()) source = sources->insert(source, {.backup = backup});
+  source->buckets.insert(source->buckets.end(), group.buckets.begin(), group.buckets.end());
 }
 
 }  // namespace
@@ -57,6 +80,21 @@ const FoundBackup* LastBackupOfGroup(std::span<const FoundBackup> backups,
 bool NamesUncoveredBucket(const BackupNotes& notes) {
   return std::ranges::any_of(notes.buckets,
                              [](const auto& bucket) { return !bucket.second.is_covered; });
+}
+
+bool NeedsNoEarlierBackup(const FoundBackup& backup) {
+  return backup.manifest && backup.manifest->without.empty() && !NamesUncoveredBucket(backup.notes);
+}
+
+std::vector<const FoundBackup*> BackupsBefore(std::span<const FoundBackup> backups,
+                                              const FoundBackup& chosen) {
+  std::vector<const FoundBackup*> before;
+  for (const FoundBackup& backup : backups) {
+    if (backup.path == chosen.path) break;
+    if (backup.manifest && backup.cluster_id == chosen.cluster_id) before.push_back(&backup);
+  }
+  std::ranges::reverse(before);
+  return before;
 }
 
 BucketSources ChooseBucketSources(std::span<const FoundBackup> backups, const FoundBackup& chosen,
@@ -68,9 +106,9 @@ BucketSources ChooseBucketSources(std::span<const FoundBackup> backups, const Fo
       sources.uncovered.insert(sources.uncovered.end(), group.lacking.begin(), group.lacking.end());
       continue;
     }
-    auto source = std::ranges::find(sources.earlier, last, &BucketSources::Earlier::backup);
-    if (source == sources.earlier.end()) source = sources.earlier.insert(source, {.backup = last});
-    source->buckets.insert(source->buckets.end(), group.buckets.begin(), group.buckets.end());
+    AddBucketSource(last, group, &sources.earlier);
+    for (const FoundBackup* const partial : PartialBackupsAfter(backups, chosen, last))
+      AddBucketSource(partial, group, &sources.partial);
   }
   return sources;
 }
@@ -83,6 +121,8 @@ std::set<const FoundBackup*> BackupsNeededBy(std::span<const FoundBackup> backup
     for (const std::string& name : group.lacking)
       needed.insert(LastBackupOfGroup(backups, chosen, {.buckets = {name}, .lacking = {name}}));
   }
+  const BucketSources sources = ChooseBucketSources(backups, chosen);
+  for (const BucketSources::Earlier& source : sources.partial) needed.insert(source.backup);
   needed.erase(nullptr);
   return needed;
 }

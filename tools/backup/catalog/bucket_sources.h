@@ -20,10 +20,18 @@ struct BucketSources {
   };
 
   std::vector<Earlier> earlier = {};
+  // Later than those. They do not cover the buckets either, but have a node that all later ones
+  // lack.
+  std::vector<Earlier> partial = {};
   std::vector<std::string> uncovered = {};  // by any backup
 };
 
 bool NamesUncoveredBucket(const BackupNotes& notes);
+// Whether it is readable, and has all nodes and buckets.
+bool NeedsNoEarlierBackup(const FoundBackup& backup);
+// The readable backups of the chosen one's cluster that come before it in `backups`, newest first.
+std::vector<const FoundBackup*> BackupsBefore(std::span<const FoundBackup> backups,
+                                              const FoundBackup& chosen);
 
 // Takes each bucket from the newest backup of the chosen one's cluster, up to that one, that covers
 // it. Buckets that can share a transaction come from one backup. With `only`, the other buckets do

@@ -1,6 +1,5 @@
 #include "tools/backup/catalog/cluster_lineage.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace eddy::tools {
@@ -15,23 +14,15 @@ ClusterLineage::ClusterLineage(const BackupList& list) {
   }
 }
 
-bool ClusterLineage::HasSuccessor(const std::string& id) const {
-  return std::ranges::any_of(clusters_, [&](const auto& other) {
-    const auto last = other.second.ancestors.find(id);
-    return other.first != id && last != other.second.ancestors.end() &&
-           last->second >= clusters_.at(id).newest->id;
-  });
-}
-
 std::vector<std::string> ClusterLineage::CandidatesFor(const std::string& target) const {
+  const auto own = clusters_.find(target);
+  const ClusterAncestors ancestors =
+      own == clusters_.end() ? ClusterAncestors() : own->second.ancestors;
   std::vector<std::string> ids;
   for (const auto& [id, cluster] : clusters_) {
-    if (id == target || !(HasSuccessor(id) || cluster.ancestors.contains(target)))
-      ids.push_back(id);
+    const bool is_replaced = ancestors.contains(id) && ancestors.at(id) >= cluster.newest->id;
+    if (id == target || !(is_replaced || cluster.ancestors.contains(target))) ids.push_back(id);
   }
-  if (!ids.empty()) return ids;
-  // Wrong clocks can make clusters succeed each other.
-  for (const auto& [id, cluster] : clusters_) ids.push_back(id);
   return ids;
 }
 

@@ -11,7 +11,7 @@
 
 namespace eddy::tools {
 
-// Clusters are named by their ids (IdentifyClusters).
+// Clusters are named by their ids (ArrangeBackups).
 class ClusterLineage {
  public:
   struct Cluster {
@@ -26,8 +26,9 @@ class ClusterLineage {
   const std::map<std::string, Cluster>& clusters() const { return clusters_; }
 
   // The clusters that a restore into `target` could mean; a target without backups here has the
-  // empty id. A cluster is not meant if another was restored from it after its last backup, unless
-  // it is the target. Nor are the clusters that were restored from the target.
+  // empty id. Those that were restored from the target are not meant, nor are its own ancestors,
+  // unless they have made a backup since. No other cluster counts as a successor, because a drill
+  // looks the same.
   std::vector<std::string> CandidatesFor(const std::string& target) const;
 
   // The other clusters that have lived beside `own`, and have made a backup in about the last day.
@@ -35,8 +36,6 @@ class ClusterLineage {
   std::vector<std::string> RivalsOf(const std::string& own, WallTime now) const;
 
  private:
-  bool HasSuccessor(const std::string& id) const;
-
   std::map<std::string, Cluster> clusters_;
 };
 

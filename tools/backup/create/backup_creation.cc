@@ -13,6 +13,7 @@
 #include "ring/machine.h"
 #include "server/insight/settings/restores.h"
 #include "server/insight/verdict/liveness.h"
+#include "tools/backup/catalog/backup_order.h"
 #include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/catalog/cluster_lineage.h"
 #include "tools/backup/create/backup_cut.h"
@@ -81,6 +82,7 @@ Status BackupCreation::DescribeCluster() {
   auto terms = AskTerms(global_);
   if (!terms) return std::unexpected(terms.error());
   buckets_ = std::move(terms->buckets);
+  clock_ = terms->clock;
   manifest_.software = "eddyctl " + std::string(FullVersion());
   manifest_.cluster = status->cluster;
   manifest_.identity = AskClusterIdentity(global_, *status);
@@ -170,7 +172,8 @@ Status BackupCreation::Begin() {
   flaws_.clear();
   manifest_.nodes.clear();
   node_failed_ = has_new_layout_ = false;
-  const auto list = place_->List();
+  // A service has all manifests in its memory, and watches for other clusters over all of them.
+  const auto list = options_.every_seconds > 0 ? place_->List() : place_->ListNeeded("");
   if (!list) return std::unexpected(list.error());
   for (const FoundBackup& backup : list->backups) {
     if (!backup.manifest || backup.manifest->cluster == manifest_.cluster) continue;
@@ -180,6 +183,9 @@ Status BackupCreation::Begin() {
                             options_.location.path, backup.manifest->cluster, manifest_.cluster));
   }
   earlier_ = *list;
+  auto marks = BackupMarks::List(place_->store_of_marks());
+  if (!marks) return std::unexpected(marks.error());
+  marks_ = *std::move(marks);
   // Rounds that keep failing must not fill the place. Those at the ends have the most to reuse.
   if (options_.every_seconds > 0 && list->partials.size() > 3) {
     (void)place_->RemovePartials({list->partials.begin() + 1, list->partials.end() - 2});
@@ -192,9 +198,12 @@ Status BackupCreation::Begin() {
   return MakeSources();
 }
 
+WallTime BackupCreation::ClusterNow() const {
+  return clock_.Now() - std::chrono::milliseconds(status_.clock_error_ms);
+}
+
 void BackupCreation::ChooseId(const BackupList& list) {
-  for (manifest_.created_at = WallTimeNow();;
-       manifest_.created_at += std::chrono::milliseconds(1)) {
+  for (manifest_.created_at = ClusterNow();; manifest_.created_at += std::chrono::milliseconds(1)) {
     manifest_.id = BackupIdAt(manifest_.created_at);
     path_ = place_->PathOf(manifest_.id);
     const bool taken = std::ranges::count(list.backups, path_, &FoundBackup::path) > 0 ||
@@ -213,11 +222,9 @@ Status BackupCreation::MakeSources() {
     }
     auto sink = writer_->SinkFor(member.name);
     if (!sink) return std::unexpected(sink.error());
-    BackupFetchOptions options{.id = manifest_.id, .supersede = options_.supersede};
-    for (const BackupFlaw& flaw : options_.damaged) {
-      if (flaw.where.starts_with(member.name + "/"))
-        options.damaged.insert(flaw.where.substr(member.name.size() + 1));
-    }
+    BackupFetchOptions options{.id = manifest_.id,
+                               .supersede = options_.supersede,
+                               .damaged = marks_.DamagedFilesOf(member.id)};
     sources_.push_back(
         {.name = member.name,
          .id = member.id,
@@ -340,6 +347,7 @@ Status BackupCreation::Finish() {
   Status committed = writer_->Commit(
       manifest_, {{kBucketsFileName, buckets_.Encode()}, {kNotesFileName, notes_.Encode()}});
   if (!committed) return committed;
+  marks_.ForgetDamage(place_->store_of_marks(), manifest_);
   if (options_.every_seconds > 0) {
     const Status marked =
         SetBackupMark(place_->store_of_marks(), manifest_.id, BackupMark::kService);
@@ -350,8 +358,12 @@ Status BackupCreation::Finish() {
   if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
     global_.output.Note(removed.error().text);
   }
-  earlier_.backups.push_back({.path = path_, .manifest = manifest_, .notes = notes_});
-  IdentifyClusters(&earlier_);
+  const auto own = std::ranges::find_if(earlier_.backups, [this](const FoundBackup& each) {
+    return each.manifest && each.manifest->IsOfSameCluster(manifest_);
+  });
+  std::string cluster_id = own == earlier_.backups.end() ? ClusterIdOf(manifest_) : own->cluster_id;
+  earlier_.backups.push_back(
+      {.path = path_, .manifest = manifest_, .cluster_id = std::move(cluster_id), .notes = notes_});
   event_ = DescribeBackup();
   WarnOfGaps();
   WarnOfEarlierCluster();
@@ -376,7 +388,9 @@ bool BackupCreation::HasAllWrites() const {
 
 insight::BackupEvent BackupCreation::DescribeBackup() const {
   const FoundBackup& made = earlier_.backups.back();
-  insight::BackupEvent event = EventAt(manifest_.created_at, options_.location);
+  // Reports are by this machine's clock.
+  insight::BackupEvent event =
+      EventAt(WallTimeNow() - (ClusterNow() - manifest_.created_at), options_.location);
   event.id = manifest_.id;
   event.without = manifest_.without;
   event.every_seconds = options_.every_seconds;

@@ -14,6 +14,7 @@
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/create/backup_members.h"
 #include "tools/backup/create/backup_transfer.h"
+#include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 
 namespace eddy::tools {
@@ -29,7 +30,6 @@ struct CreationOptions {
   // Not 0 in a round of `backup run`. That leaves the reading of stored files to its verification,
   // and makes a backup as long as it covers any bucket.
   uint64_t every_seconds = 0;
-  std::vector<BackupFlaw> damaged;  // these files are fetched again
 };
 
 class BackupCreation {
@@ -64,6 +64,8 @@ class BackupCreation {
   // Fails with `why` and the next step if the other members do not suffice.
   Status LeaveOut(const std::string& name, const Error& why);
   Status Begin();
+  // By the time on which the members agree.
+  WallTime ClusterNow() const;
   void ChooseId(const BackupList& list);
   Status MakeSources();
   // Before and after the cut, because a restore may end or begin in between.
@@ -86,6 +88,7 @@ class BackupCreation {
   std::unique_ptr<BackupMembers> members_;
   std::vector<std::string> absences_;  // why members were left out
   BucketSettings buckets_;
+  NodeClock clock_;
   BackupNotes notes_;
   insight::BackupEvent event_;  // of the finished backup
   uint64_t fetched_bytes_ = 0;
@@ -93,6 +96,7 @@ class BackupCreation {
   // Of the last attempt.
   std::unique_ptr<BackupWriter> writer_;
   BackupManifest manifest_;
+  BackupMarks marks_;
   BackupList earlier_;  // Finish adds the new backup
   std::string path_;
   std::vector<BackupSource> sources_;

@@ -85,8 +85,15 @@ CoverageByBucket BackupMembers::Coverage() const {
 }
 
 bool BackupMembers::CoversAnyBucket() const {
+  const auto is_present = [this](const ring::Member& member) { return whole_.contains(member.id); };
+  // A marked eventual bucket still takes writes, which a restore adds to its last good backup.
+  const auto saves_marked = [&](const Need& need) {
+    return !need.buckets->loss.empty() && !need.buckets->linearizable &&
+           need.coverage.IsCoveredBy(is_present);
+  };
   return !included_.empty() &&
-         std::ranges::any_of(Coverage(), [](const auto& each) { return each.second.is_covered; });
+         (std::ranges::any_of(needs_, saves_marked) ||
+          std::ranges::any_of(Coverage(), [](const auto& each) { return each.second.is_covered; }));
 }
 
 bool BackupMembers::CanSpareAnyOne() const {

@@ -20,9 +20,26 @@ std::vector<client::Address> AddressesOfReachable(const wire::NodeStatus& status
   return addresses;
 }
 
+// The cluster keeps one verification. A sound backup elsewhere does not repair a damaged one, but
+// the operator may have given that destination up, so the damage is forgotten after a week.
+bool HidesDamageElsewhere(const GlobalOptions& global, const wire::NodeStatus& status,
+                          const insight::BackupEvent& verified) {
+  constexpr uint64_t kWeekSeconds = uint64_t{7} * 86'400;
+  if (!verified.error.empty()) return false;
+  const auto answer =
+      AskJson(global, AddressOfSelf(status), "backup.last", nlohmann::ordered_json::object());
+  const auto view = answer ? insight::BackupView::FromJson(*answer) : std::nullopt;
+  if (!view || !view->record.verified || !view->IsDamaged()) return false;
+  const insight::BackupEvent& damaged = *view->record.verified;
+  const auto place_of = [](const insight::BackupEvent& event) {
+    return std::filesystem::path(event.destination + "/").lexically_normal();
+  };
+  return place_of(damaged) != place_of(verified) && view->AgeSeconds(damaged) < kWeekSeconds;
+}
+
 }  // namespace
 
-bool ReportToCluster(const GlobalOptions& global, const insight::BackupRecord& news,
+bool ReportToCluster(const GlobalOptions& global, insight::BackupRecord news,
                      const BackupManifest* backup) {
   const auto status = AskStatus(global);
   if (!status) return false;
@@ -32,6 +49,7 @@ bool ReportToCluster(const GlobalOptions& global, const insight::BackupRecord& n
         is_same_cluster || std::ranges::count(backup->nodes, member.id, &BackupNode::id) > 0;
   }
   if (!is_same_cluster) return false;
+  if (news.verified && HidesDamageElsewhere(global, *status, *news.verified)) news.verified.reset();
   const nlohmann::ordered_json arguments = {
       {"record", insight::BackupView{news, WallTimeNow()}.ToJson()}};
   // Paths need not be UTF-8.

@@ -14,7 +14,7 @@ namespace eddy::tools {
 
 // Sends `news`, whose times are by this machine's clock, to the members that can be reached. Sends
 // nothing to a cluster other than that of `backup`, unless that is null. False: no member took it.
-bool ReportToCluster(const GlobalOptions& global, const insight::BackupRecord& news,
+bool ReportToCluster(const GlobalOptions& global, insight::BackupRecord news,
                      const BackupManifest* backup);
 
 // As the members that can be reached remember them.

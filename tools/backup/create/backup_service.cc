@@ -97,14 +97,6 @@ class BackupService {
     has_made_backup_ = true;
     RecallVerification(earlier, *status);
     verifier_.Offer(*made);
-    if (newest != nullptr && newest->id > last_id_) {
-      NoteFailure(
-          "a restore would not choose the new backup",
-          {Code::kUnavailable,
-           fmt::format(
-               "{} is dated in the future: correct this machine's clock, or delete that backup",
-               earlier.back().path)});
-    }
     WarnOfUnreadable(earlier);
     Thin(place->get(), *made->manifest, *status);
     return options_.every;
@@ -112,8 +104,7 @@ class BackupService {
 
   void WarnOfUnreadable(const std::vector<FoundBackup>& backups) const {
     for (const FoundBackup& backup : backups) {
-      // Thinning itself reports the archived ones.
-      if (backup.manifest || backup.manifest.error().code == Code::kConflict) continue;
+      if (backup.manifest) continue;
       Log("warning",
           fmt::format("a backup with an unreadable manifest stays until you delete it: {}",
                       backup.manifest.error().text),
@@ -201,11 +192,12 @@ class BackupService {
           {{"id", newest.id}});
       return std::min(options_.every, kRetryMax);
     }
-    // Each backup counts once, so a wrong clock elsewhere costs at most one round.
+    // Each backup counts once, so a wrong clock costs at most one round.
     const bool is_new = std::exchange(last_id_, newest.id) != newest.id;
-    const Span age = std::max<Span>(WallTimeNow() - newest.created_at, Span(0));
-    if (is_first || !is_new || age >= options_.every || !options_.creation.damaged.empty())
-      return std::nullopt;
+    if (is_first || !is_new) return std::nullopt;
+    const WallTime now = AskClock(*cluster_).value_or(NodeClock()).Now();
+    const Span age = std::max<Span>(now - newest.created_at, Span(0));
+    if (age >= options_.every) return std::nullopt;
     Log("skipped", fmt::format("another eddyctl has just made backup {}", newest.id),
         {{"id", newest.id}});
     return options_.every - age + Jittered(options_.every / 5);
@@ -219,9 +211,6 @@ class BackupService {
     if (!made) return std::unexpected(made.error());
     const BackupManifest& manifest = creation.manifest();
     last_id_ = manifest.id;
-    std::erase_if(options_.creation.damaged, [&](const BackupFlaw& flaw) {
-      return std::ranges::count(manifest.without, flaw.where.substr(0, flaw.where.find('/'))) == 0;
-    });
     const int64_t ms = (Steady::now() - began) / Span(1);
     Log("backup",
         fmt::format("made backup {}{}: {}, {} of it new, in {} ms", manifest.id,
@@ -257,10 +246,11 @@ class BackupService {
         {.keep = options_.keep,
          .progress = [](uint64_t /*done*/, uint64_t /*total*/) { return !Interrupted(); },
          .periods = options_.periods,
-         .thinning = Thinning{.newest_id = newest.id,
-                              .pinned_ids = std::move(pinned),
-                              .covered_from = UnixSecondOf(WallTimeNow() - window + kExpirySlack),
-                              .adopts = options_.adopts}});
+         .thinning =
+             Thinning{.newest_id = newest.id,
+                      .pinned_ids = std::move(pinned),
+                      .covered_from = UnixSecondOf(newest.created_at - window + kExpirySlack),
+                      .adopts = options_.adopts}});
     if (!report) {
       NoteFailure("old backups were not removed", report.error());
       return;
@@ -350,7 +340,11 @@ class BackupService {
           {{"id", backup.id}});
       return;
     }
-    options_.creation.damaged = *std::move(outcome.flaws);
+    const auto place = OpenBackupPlace(location());
+    const Status marked = place
+                              ? MarkDamagedFiles((*place)->store_of_marks(), backup, *outcome.flaws)
+                              : Status(std::unexpected(place.error()));
+    if (!marked) Log("warning", marked.error().text, {{"id", backup.id}});
     // Files are named NODE/FILE, and rows NODE: KEY.
     const bool is_of_file = event.error.find('/') < event.error.find(':');
     Log("damaged",

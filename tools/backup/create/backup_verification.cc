@@ -58,4 +58,10 @@ Result<std::vector<BackupFlaw>> VerifyBackup(BackupPlace* place, const FoundBack
   return flaws;
 }
 
+void NoteDamagedFiles(const Output& output, BackupPlace* place, const BackupManifest& backup,
+                      const std::vector<BackupFlaw>& flaws) {
+  const Status marked = MarkDamagedFiles(place->store_of_marks(), backup, flaws);
+  if (!marked) output.Aside("WARNING: " + marked.error().text);
+}
+
 }  // namespace eddy::tools

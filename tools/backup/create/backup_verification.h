@@ -5,6 +5,7 @@
 
 #include "base/status.h"
 #include "tools/backup/backup_place.h"
+#include "tools/ctl/output.h"
 #include "tools/ctl/progress.h"
 
 namespace eddy::tools {
@@ -13,5 +14,9 @@ namespace eddy::tools {
 [[nodiscard]] Result<std::vector<BackupFlaw>> VerifyBackup(BackupPlace* place,
                                                            const FoundBackup& backup,
                                                            Progress* progress);
+
+// Keeps later backups from reusing the files among the flaws, or warns that it cannot.
+void NoteDamagedFiles(const Output& output, BackupPlace* place, const BackupManifest& backup,
+                      const std::vector<BackupFlaw>& flaws);
 
 }  // namespace eddy::tools

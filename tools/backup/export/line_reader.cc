@@ -132,7 +132,10 @@ Result<LineReader::State> LineReader::Read() {
   if (!decoder_) return State::kMore;
   const std::string bytes = buffer_.substr(size);
   buffer_.resize(size);
-  Status text = lines_ == 0 && size == 0 ? CheckIsUnpacked(bytes) : Status();
+  // A pipe may deliver even the first few bytes in pieces.
+  constexpr size_t kMagicBytesMax = 4;
+  first_bytes_ += bytes.substr(0, kMagicBytesMax - first_bytes_.size());
+  Status text = CheckIsUnpacked(first_bytes_);
   if (text) text = decoder_->Add(bytes, at_end_, &buffer_);
   if (!text) {
     return Fail(text.error().code, fmt::format("cannot read {}: {}", name_, text.error().text));

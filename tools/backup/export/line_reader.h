@@ -59,6 +59,7 @@ class LineReader {
   std::optional<TextDecoder> decoder_;  // of a text
 
   std::string begun_;  // not yet in the buffer
+  std::string first_bytes_;
   std::string buffer_;
   size_t begin_ = 0;     // of what is not yet taken
   size_t searched_ = 0;  // no newline before here

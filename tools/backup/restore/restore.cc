@@ -34,6 +34,14 @@ bool IsRefusedAsLost(const insight::LostBuckets& lost, std::string_view bucket,
   return loss != nullptr && loss->Refuses(ring::TokenOf(bucket, key));
 }
 
+bool HasLostAllReplicas(const insight::LostBuckets& lost, const KeyWork& work) {
+  const ring::BucketLoss* const loss = ring::FindLoss(lost.losses, MarkedBucketOf(work.bucket));
+  const ring::Token token = ring::TokenOf(work.bucket, work.client_key);
+  return loss != nullptr && !loss->is_corruption && loss->Contains(token) &&
+         !std::ranges::binary_search(loss->outdated,
+                                     ring::PartitionOf(token, loss->partition_bits).value);
+}
+
 }  // namespace
 
 Restore::Restore(RestoreOptions options, Submit submit, Failed failed)
@@ -75,6 +83,10 @@ KeyWorkPointer Restore::Begin(const std::string& key) {
   work->taken_at = options_.Now();
   work->refuses_clients =
       work->rules.is_item || IsRefusedAsLost(options_.lost, work->bucket, work->client_key);
+  // A copy or a table that is created anew has another bucket, in which nothing was deleted.
+  work->may_be_deleted = options_.has_forgotten_deletes && !options_.over_deletes &&
+                         !options_.overwrite && work->bucket == named.bucket &&
+                         !HasLostAllReplicas(options_.lost, *work);
   tally_.NoteBegun(*work);
   return work;
 }
@@ -90,10 +102,10 @@ void Restore::Take(BackupRecord record) {
     // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
     // A linearizable key could be another one by now.
     if (is_chunk)
-      work->chunks =
-          work->rules.linearizable || options_.dry_run || options_.is_copy || options_.exact
-              ? ChunkDecision::kSkipped
-              : ChunkDecision::kSent;
+      work->chunks = work->rules.linearizable || work->may_be_deleted || options_.dry_run ||
+                             options_.is_copy || options_.exact
+                         ? ChunkDecision::kSkipped
+                         : ChunkDecision::kSent;
   }
   work->chunks_follow = record.chunks_follow;
   current_ = record.chunks_follow ? work : nullptr;

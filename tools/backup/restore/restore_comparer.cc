@@ -44,6 +44,19 @@ bool RestoreComparer::StaysDeleted(const KeyWork& work, const lattice::CausalCon
          HasSeenAnyOf(there, work.record) && !IsLeftByRestore(work.record, there);
 }
 
+bool RestoreComparer::MayUndoDelete(const KeyWork& work,
+                                    const lattice::CausalContext& there) const {
+  // A key that was deleted and written again is no earlier state of the backup's value.
+  const bool is_earlier = !there.empty() && work.record.context().Covers(there);
+  return work.may_be_deleted && !work.has_expired_since && !is_earlier &&
+         !HasSeenValueOf(there, work.record) && !IsRestoreUnfinished(there);
+}
+
+void RestoreComparer::LeaveOut(const KeyWorkPointer& work, KeyOutcome outcome) {
+  work->is_left_out = true;
+  writer_.Skip(work, outcome);
+}
+
 bool RestoreComparer::MayClear(const KeyWork& work) const {
   return options_.overwrite && (options_.exact || !work.refuses_clients);
 }
@@ -89,6 +102,8 @@ void RestoreComparer::CompareItem(const KeyWorkPointer& work, lattice::Record th
       options_.overwrite && !live.empty()
           ? KeyOutcome::kNewer
           : DecideRestore(work->record, there, work->rules, options_.Now()).outcome;
+  if (outcome == KeyOutcome::kRestored && MayUndoDelete(*work, there.context()))
+    return LeaveOut(work, live.empty() ? KeyOutcome::kDeleted : KeyOutcome::kNewer);
   const bool writes = outcome == KeyOutcome::kRestored || options_.overwrite ||
                       (outcome == KeyOutcome::kDeleted && options_.over_deletes);
   if (!writes || options_.dry_run) return writer_.Skip(work, outcome);
@@ -105,13 +120,14 @@ void RestoreComparer::Look(const KeyWorkPointer& work) {
                                            : ReadDetail::kSummary;
   requests_.Read(work, detail, [this, work](const Result<FoundKey>& found) {
     if (!found) {
-      // Older nodes let nobody read these, and a user may have the right only to write.
+      // A user may have the right only to write.
       const Code code = found.error().code;
       const bool is_unreadable =
           work->refuses_clients &&
           (code == Code::kDenied || code == Code::kUnsupported || code == Code::kInvalidArgument);
       if (!is_unreadable || options_.overwrite || work->shift)
         return writer_.Refuse(work, found.error());
+      if (work->may_be_deleted && !work->is_tombstone) return writer_.Refuse(work, found.error());
       if (options_.imported_tables.contains(work->bucket)) {
         if (work->is_tombstone) return writer_.Skip(work, std::nullopt);
         work->outcome = KeyOutcome::kUnchecked;
@@ -161,6 +177,9 @@ void RestoreComparer::Compare(const KeyWorkPointer& work, const lattice::Record&
       return writer_.Skip(work, KeyOutcome::kEqual);
     return options_.dry_run ? writer_.Skip(work, KeyOutcome::kNewer) : rewrite();
   }
+  const bool may_undo_delete = MayUndoDelete(*work, there.context());
+  if (may_undo_delete && TypeShown(there, now) == types::Type::kNone)
+    return LeaveOut(work, KeyOutcome::kDeleted);
   if (NeedsNewDots(*work)) {
     if (TypeShown(there, now) == types::Type::kNone) {
       return StaysDeleted(*work, there.context()) ? writer_.Skip(work, KeyOutcome::kDeleted)
@@ -177,6 +196,10 @@ void RestoreComparer::Compare(const KeyWorkPointer& work, const lattice::Record&
   RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
   if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
   if (!decision.record) return writer_.Skip(work, decision.outcome);
+  if (may_undo_delete) {
+    return decision.outcome == KeyOutcome::kRestored ? LeaveOut(work, KeyOutcome::kNewer)
+                                                     : writer_.Skip(work, decision.outcome);
+  }
   const bool may_hide = work->is_unrelated && decision.outcome != KeyOutcome::kEqual &&
                         TypeShown(there, now) != types::Type::kNone;
   if (may_hide && (decision.outcome == KeyOutcome::kNewer ||
@@ -188,6 +211,7 @@ void RestoreComparer::Compare(const KeyWorkPointer& work, const lattice::Record&
 
 void RestoreComparer::CompareAbsent(const KeyWorkPointer& work,
                                     const lattice::CausalContext& there) {
+  if (MayUndoDelete(*work, there)) return LeaveOut(work, KeyOutcome::kDeleted);
   if (NeedsNewDots(*work)) {
     return StaysDeleted(*work, there) ? writer_.Skip(work, KeyOutcome::kDeleted)
                                       : writer_.Undelete(work, there);
@@ -216,6 +240,11 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
                                      const lattice::CausalContext& there) {
   if (NeedsNewDots(*work) && UndeleteOf(work->record, there) == 0)
     return writer_.Skip(work, KeyOutcome::kNewer);
+  // The tombstones of its chunks may be gone, which its own record does not show.
+  if (work->may_be_deleted && !IsRestoreUnfinished(there) &&
+      (work->large || MayUndoDelete(*work, there))) {
+    return LeaveOut(work, KeyOutcome::kNewer);
+  }
   const KeyOutcome outcome =
       HasSeenAllOf(there, work->record) ? KeyOutcome::kNewer : KeyOutcome::kRestored;
   // Its chunks are sent in case some were lost, which a closed bucket would refuse.
@@ -250,7 +279,10 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
 // Completes a key that holds a part or an earlier state of the backup's value.
 void RestoreComparer::CompareLinearizable(const KeyWorkPointer& work,
                                           const lattice::CausalContext& there) {
-  const bool is_lost = work->refuses_clients;
+  // After corruption, the cluster's value is not an earlier state, but a later one with gaps.
+  const ring::BucketLoss* const loss =
+      ring::FindLoss(options_.lost.losses, MarkedBucketOf(work->bucket));
+  const bool is_lost = work->refuses_clients && (loss == nullptr || !loss->is_corruption);
   // Only a large collection without a log shows every removal in its context.
   const bool may_complete =
       work->large && types::ChunkLevels(there) > 0 && !options_.buckets_now.HasLog(work->bucket);

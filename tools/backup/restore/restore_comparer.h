@@ -24,6 +24,9 @@ class RestoreComparer {
   bool NeedsNewDots(const KeyWork& work) const { return options_.is_copy || work.shift; }
   // Of such a key, which is absent.
   bool StaysDeleted(const KeyWork& work, const lattice::CausalContext& there) const;
+  // Whether to leave out a value that differs from `there`, because it could undo a delete.
+  bool MayUndoDelete(const KeyWork& work, const lattice::CausalContext& there) const;
+  void LeaveOut(const KeyWorkPointer& work, KeyOutcome outcome);
   bool MayClear(const KeyWork& work) const;
   // For RestoreOptions::imported_tables. An empty item is an absent one.
   void CompareItem(const KeyWorkPointer& work, lattice::Record there);

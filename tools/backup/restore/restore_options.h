@@ -42,6 +42,10 @@ struct RestoreOptions {
   // Reports the keys that the clients of another cluster wrote first. It does not merge those that
   // would hide the backup's data, because the next run could not tell them from later writes.
   bool reports_displaced = false;
+  // The backup is of this cluster, which has removed tombstones since. A value that the cluster has
+  // not seen may then have been deleted, so it returns only where all replicas were lost.
+  bool has_forgotten_deletes = false;
+  bool has_had_loss = false;  // since the backup, even if its mark is gone
   bool over_deletes = false;
   // Replaces every value that differs from the backup's. A large collection is deleted before its
   // chunks are known, unless it is among the `equal_collections` that a dry run has found.

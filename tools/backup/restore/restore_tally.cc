@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "ring/token.h"
 #include "storage/records/key.h"
 
 namespace eddy::tools {
@@ -16,6 +17,13 @@ Error DeletedAndNotWritten(const Error& cause, const std::string& command) {
   const size_t begin = cause.text.starts_with(kNothingWritten) ? kNothingWritten.size() : 0;
   return {cause.code, "the key was deleted, and the backup's value could not be written: " +
                           cause.text.substr(begin) + ". To get that value back: " + command};
+}
+
+bool MayBeLost(const RestoreOptions& options, const KeyWork& work) {
+  const ring::BucketLoss* const loss =
+      ring::FindLoss(options.lost.losses, MarkedBucketOf(work.bucket));
+  return loss == nullptr ? options.has_had_loss
+                         : loss->Contains(ring::TokenOf(work.bucket, work.client_key));
 }
 
 }  // namespace
@@ -81,7 +89,9 @@ void RestoreTally::Count(const KeyWork& work) {
   // A collection that has lost all its chunks reads as deleted.
   const bool differs =
       outcome == KeyOutcome::kNewer || (outcome == KeyOutcome::kDeleted && work.large);
-  if (differs && work.may_lack_data && !is_refilled) {
+  if (work.is_left_out && !is_equal && MayBeLost(options_, work)) {
+    deleted_or_lost_[std::string(MarkedBucketOf(work.bucket))].Add(KeyOutcome::kNewer, name);
+  } else if (differs && work.may_lack_data && !is_refilled) {
     unfilled_[std::string(MarkedBucketOf(work.bucket))].Add(KeyOutcome::kNewer, name);
   }
   ++(outcome == KeyOutcome::kNewer     ? counts_.newer

@@ -57,6 +57,9 @@ class RestoreTally {
   const RestoreCounts& counts() const { return counts_; }
   const KeyAccount& account() const { return account_; }
   const UnfilledKeys& unfilled() const { return unfilled_; }
+  // The keys that were left out although a loss may explain them as well as a delete. They keep the
+  // marks of their buckets, like the unfilled ones.
+  const UnfilledKeys& deleted_or_lost() const { return deleted_or_lost_; }
   // The keys whose values give way, wholly or in part, to what the clients of another cluster have
   // written without having seen them. All are counted as newer.
   const KeyAccount& displaced() const { return displaced_; }
@@ -75,6 +78,7 @@ class RestoreTally {
   KeyAccount account_;
   std::set<std::string> equal_collections_;
   UnfilledKeys unfilled_;
+  UnfilledKeys deleted_or_lost_;
   KeyAccount later_;
   KeyAccount displaced_;
   std::optional<uint64_t> first_displaced_;  // a token

@@ -54,12 +54,14 @@ struct KeyWork {
   lattice::CausalContext there = {};        // of the cluster's record, if either side is large
   std::string condition = {};               // for the own record, and a live key's chunks
   std::optional<RestoreLease> lease = {};
-  bool is_resumed = false;     // that lease was taken over
-  bool is_cleared = false;     // this restore has deleted the cluster's value
-  bool needs_remains = false;  // it is undeleted only if its expired value is still stored
-  bool read_back = false;      // only a read can tell whether the key came back
-  bool may_lack_data = false;  // a loss may be why the cluster's value differs
-  bool is_unrelated = false;   // the cluster's value has not seen the backup's, and is reported
+  bool is_resumed = false;      // that lease was taken over
+  bool is_cleared = false;      // this restore has deleted the cluster's value
+  bool needs_remains = false;   // it is undeleted only if its expired value is still stored
+  bool read_back = false;       // only a read can tell whether the key came back
+  bool may_lack_data = false;   // a loss may be why the cluster's value differs
+  bool may_be_deleted = false;  // as a whole or in part, and no tombstone would tell
+  bool is_left_out = false;     // for that reason
+  bool is_unrelated = false;    // the cluster's value has not seen the backup's, and is reported
 
   bool WasEqual() const { return before && before->Matches(saved); }
   // Whether clients could see or change a part of a linearizable value.

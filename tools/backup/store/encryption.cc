@@ -25,7 +25,7 @@ static_assert(kEncryptedHeaderBytes == kEncryptedMagic.size() + kKeyIdBytes + kS
 constexpr size_t kGcmTagBytes = 16;
 constexpr size_t kSealedSegmentBytes = kSegmentBytes + kGcmTagBytes;
 
-using GcmContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
+using CipherContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
 
 const unsigned char* CryptoInput(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
@@ -51,12 +51,12 @@ std::string ObjectKeyOf(const BackupKey& key, std::string_view salt, std::string
 }
 
 // Encrypts or decrypts one segment into `output`. The caller then deals with the tag.
-GcmContext RunGcm(std::string_view key, uint64_t position, bool last, bool encrypt,
-                  std::string_view input, char* output) {
+CipherContext RunGcm(std::string_view key, uint64_t position, bool last, bool encrypt,
+                     std::string_view input, char* output) {
   std::array<unsigned char, 12> nonce = {};
   for (size_t i = 0; i < 8; ++i) nonce[10 - i] = static_cast<unsigned char>(position >> (8 * i));
   nonce[11] = last ? 1 : 0;
-  GcmContext context(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
+  CipherContext context(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
   CHECK(context != nullptr);
   CHECK(EVP_CipherInit_ex(context.get(), EVP_aes_256_gcm(), nullptr, CryptoInput(key), nonce.data(),
                           encrypt ? 1 : 0) == 1);
@@ -138,8 +138,8 @@ std::string Encryptor::Seal(uint64_t offset, std::string_view plaintext, bool is
     plaintext.remove_prefix(segment.size());
     const size_t begin = sealed.size();
     sealed.resize(begin + segment.size() + kGcmTagBytes);
-    const GcmContext context = RunGcm(object_key_, position++, is_last && plaintext.empty(), true,
-                                      segment, &sealed[begin]);
+    const CipherContext context = RunGcm(object_key_, position++, is_last && plaintext.empty(),
+                                         true, segment, &sealed[begin]);
     char* const tag = &sealed[begin + segment.size()];
     int written = 0;
     CHECK(EVP_CipherFinal_ex(context.get(), CryptoOutput(tag), &written) == 1);
@@ -172,8 +172,8 @@ Result<std::string> Decryptor::Unseal(uint64_t offset, std::string_view sealed,
     std::string tag(segment.substr(body.size()));
     const size_t begin = plaintext.size();
     plaintext.resize(begin + body.size());
-    const GcmContext context = RunGcm(object_key_, position++, is_last && sealed.empty(), false,
-                                      body, plaintext.data() + begin);
+    const CipherContext context = RunGcm(object_key_, position++, is_last && sealed.empty(), false,
+                                         body, plaintext.data() + begin);
     CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, int{kGcmTagBytes},
                               tag.data()) == 1);
     int written = 0;
@@ -182,6 +182,20 @@ Result<std::string> Decryptor::Unseal(uint64_t offset, std::string_view sealed,
     }
   } while (!sealed.empty());
   return plaintext;
+}
+
+void FileCipher::Apply(uint64_t offset, std::string* bytes) const {
+  CHECK(offset % kSegmentBytes == 0);
+  std::array<unsigned char, 16> counter = {};
+  const uint64_t block = offset / counter.size();
+  for (size_t i = 0; i < 8; ++i) counter[15 - i] = static_cast<unsigned char>(block >> (8 * i));
+  const CipherContext context(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
+  CHECK(context != nullptr);
+  CHECK(EVP_EncryptInit_ex(context.get(), EVP_aes_256_ctr(), nullptr, CryptoInput(file_key_),
+                           counter.data()) == 1);
+  int written = 0;
+  CHECK(EVP_EncryptUpdate(context.get(), CryptoOutput(bytes->data()), &written, CryptoInput(*bytes),
+                          static_cast<int>(bytes->size())) == 1);
 }
 
 Result<std::string> DecryptWhole(const BackupKey& key, std::string_view object_name,

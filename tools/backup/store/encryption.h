@@ -52,7 +52,8 @@ class Encryptor {
  public:
   Encryptor(const BackupKey& key, std::string_view object_name);
 
-  // The object's bytes for the range at `offset`. Each range may be sealed only once.
+  // The object's bytes for the range at `offset`. A segment may be sealed again only with the
+  // same plaintext, because it keeps its nonce.
   std::string Seal(uint64_t offset, std::string_view plaintext, bool is_last) const;
 
  private:
@@ -75,6 +76,21 @@ class Decryptor {
   explicit Decryptor(std::string object_key) : object_key_(std::move(object_key)) {}
 
   std::string object_key_;
+};
+
+// AES-256 in counter mode, for local files that change between plain and encrypted in place. It
+// authenticates nothing.
+class FileCipher {
+ public:
+  // Files with the same `content_name` must have the same plaintext.
+  FileCipher(const BackupKey& key, std::string_view content_name)
+      : file_key_(key.Derive("download", content_name)) {}
+
+  // Encrypts or decrypts the bytes at `offset`, which is a multiple of kSegmentBytes.
+  void Apply(uint64_t offset, std::string* bytes) const;
+
+ private:
+  std::string file_key_;
 };
 
 // Fails as Decryptor does.

@@ -92,6 +92,8 @@ class ObjectStore {
   [[nodiscard]] virtual Result<RetentionRenewal> RenewRetention(const std::string& /*name*/) {
     return RetentionRenewal();
   }
+  // What the operator should know about the objects that were written; usually empty.
+  virtual std::string warning() const { return {}; }
   // Succeeds if the object is already missing.
   [[nodiscard]] virtual Status Remove(const std::string& name) = 0;
   // For cleaning up after a failure: one quick attempt, even if the user has interrupted.

@@ -80,24 +80,31 @@ std::string ContentMd5(std::string_view body) {
 
 using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 
+// Strict servers refuse a header that is not signed, so libcurl may add none of its own.
 CurlHeaders S3HeadersOf(const S3Config& config, const AwsCredentials& credentials,
                         const S3Request& request, std::string_view url) {
-  std::vector<std::string> lines;
-  if (!credentials.access_key.empty()) {
-    lines = SignS3Request(
-        config, credentials, request.method, url, request.body,
-        request.creates_object ? config.upload_headers : std::map<std::string, std::string>(),
-        std::chrono::system_clock::now());
-  }
-  if (!request.range.empty()) lines.push_back("range: bytes=" + request.range);
+  std::map<std::string, std::string> headers;
+  if (request.creates_object) headers = config.upload_headers;
+  headers["user-agent"] = "eddyctl";
+  if (!request.range.empty()) headers["range"] = "bytes=" + request.range;
   if (request.method == "PUT") {
-    lines.emplace_back("content-type: application/octet-stream");
+    headers["content-type"] = "application/octet-stream";
     const std::string md5 = request.omits_checksum ? "" : ContentMd5(request.body);
-    if (!md5.empty()) lines.push_back("content-md5: " + md5);
+    if (!md5.empty()) headers["content-md5"] = md5;
+  } else if (request.method == "POST") {
+    headers["content-type"] =
+        config.service == "s3" ? "application/xml" : "application/x-www-form-urlencoded";
   }
-  // STS takes a form, which is the default of libcurl.
-  if (request.method == "POST" && config.service == "s3")
-    lines.emplace_back("content-type: application/xml");
+  if (headers.contains("content-type"))
+    headers["content-length"] = std::to_string(request.body.size());
+  std::vector<std::string> lines;
+  if (credentials.access_key.empty()) {
+    for (const auto& [name, value] : headers) lines.push_back(fmt::format("{}: {}", name, value));
+  } else {
+    lines = SignS3Request(config, credentials, request.method, url, request.body, headers,
+                          std::chrono::system_clock::now());
+  }
+  lines.insert(lines.end(), {"accept:", "expect:"});
   curl_slist* list = nullptr;
   for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
   return {list, &curl_slist_free_all};
@@ -159,6 +166,10 @@ struct S3Client::Attempt {
     if (!error) error = document.child("ErrorResponse").child("Error");
     response.error = std::string_view(error.child_value("Code")).substr(0, kS3ErrorTextMax);
     message = std::string_view(error.child_value("Message")).substr(0, kS3ErrorTextMax);
+    // Amazon pads that response with white space while it works, and may end it there.
+    if (response.status == 200 && request.query.contains("uploadId") &&
+        !document.document_element())
+      response.error = "InternalError";
     if (bucket_region.empty()) bucket_region = error.child_value("Region");
   }
 };
@@ -242,7 +253,6 @@ S3Client::Attempt S3Client::Perform(const Session& session, const S3Request& req
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "eddyctl");
   if (!config_.ca_bundle.empty()) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, config_.ca_bundle.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
@@ -277,7 +287,12 @@ S3Client::Attempt S3Client::Perform(const Session& session, const S3Request& req
     const std::string version = ResponseHeader(curl, "x-amz-version-id");
     if (!version.empty() && version != "null") has_seen_versions_ = true;
     attempt.bucket_region = ResponseHeader(curl, "x-amz-bucket-region");
+    attempt.response.content_range = ResponseHeader(curl, "content-range");
     attempt.ReadErrorDocument(request);
+    if (request.creates_object && request.method == "PUT" && attempt.succeeded() &&
+        !config_.upload_headers.empty() &&
+        ResponseHeader(curl, "x-amz-server-side-encryption").empty())
+      ignores_encryption_ = true;
   } else if (attempt.transport == CURLE_WRITE_ERROR) {
     attempt.message = "the response is larger than an S3 server would send";
   } else {
@@ -372,7 +387,12 @@ Error S3Client::Explain(const S3Config& config, const S3Request& request, const 
                         ? ", which may require --s3-sse"
                         : ""));
   }
-  if (status >= 500) return failed(Code::kUnavailable, "try again later");
+  if (status == 501) {
+    return failed(Code::kUnsupported,
+                  request.query.contains("versions")
+                      ? "this server keeps no versions, so omit --s3-deleted and --s3-as-of"
+                      : "this server does not support that request");
+  }
   return failed(Code::kIo, "check the S3 endpoint and AWS_REGION");
 }
 

@@ -43,6 +43,7 @@ struct S3Response {
   long status = 0;
   std::string error;  // one of the request's expected errors, or empty
   std::string etag;
+  std::string content_range;
   std::string body;
 };
 
@@ -62,6 +63,8 @@ class S3Client {
   const S3Config& config() const { return config_; }
   // Whether a response has shown that the bucket keeps versions of its objects.
   bool has_seen_versions() const { return has_seen_versions_; }
+  // Whether it has stored an object without confirming the encryption that was asked for.
+  bool ignores_encryption() const { return ignores_encryption_; }
 
   // Fails with the codes of tools/backup/store/object_store.h.
   [[nodiscard]] Result<S3Response> Send(const S3Request& request);
@@ -93,6 +96,7 @@ class S3Client {
   const std::unique_ptr<ConnectionPool> connections_;
   std::atomic<bool> answered_ = false;  // the server has sent a response before
   std::atomic<bool> has_seen_versions_ = false;
+  std::atomic<bool> ignores_encryption_ = false;
 
   std::mutex mutex_;
   Session session_;

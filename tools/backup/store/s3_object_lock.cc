@@ -28,10 +28,8 @@ Result<S3ObjectLock::DefaultRetention> S3ObjectLock::AskDefault() {
   return DefaultRetention{rule.child_value("Mode"), std::chrono::days(std::min(days, kDaysMax))};
 }
 
-// Object Lock needs versioning, and Amazon refuses an upload without a checksum if, and only if,
-// the object would be locked.
+// Amazon refuses an upload without a checksum if, and only if, the object would be locked.
 bool S3ObjectLock::SeemsLocked() {
-  if (!client_.has_seen_versions()) return false;
   const std::string key = client_.config().prefix + "leases/lock-probe";
   const auto response = client_.Send({.method = "PUT",
                                       .key = key,
@@ -45,7 +43,18 @@ bool S3ObjectLock::SeemsLocked() {
   return false;
 }
 
+bool S3ObjectLock::IsLockedUntil(const std::string& key, std::string_view time) {
+  const auto response =
+      client_.Send({.method = "GET", .key = key, .query = {{"retention", ""}}, .optional = true});
+  pugi::xml_document document;
+  // Such times sort like their texts.
+  return response && document.load_buffer(response->body.data(), response->body.size()) &&
+         document.child("Retention").child_value("RetainUntilDate") >= time;
+}
+
 Result<RetentionRenewal> S3ObjectLock::Renew(const std::string& key) {
+  // Object Lock needs versioning.
+  if (!client_.has_seen_versions()) return RetentionRenewal();
   // Objects are locked this much longer than needed, so that most rounds need no request for them.
   const auto margin_of = [](std::chrono::seconds period) {
     return std::min<std::chrono::seconds>(period / 4, std::chrono::days(1));
@@ -68,12 +77,14 @@ Result<RetentionRenewal> S3ObjectLock::Renew(const std::string& key) {
   }
   if (retention->mode.empty()) return RetentionRenewal();
   const std::chrono::seconds margin = margin_of(retention->period);
-  const auto until =
+  const auto end =
       std::chrono::system_clock::now() + retention->period + margin + std::chrono::seconds(1);
+  const std::string until =
+      fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::chrono::system_clock::to_time_t(end)));
   const std::string body =
       fmt::format(R"(<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Mode>{}</Mode>)"
-                  "<RetainUntilDate>{:%Y-%m-%dT%H:%M:%SZ}</RetainUntilDate></Retention>",
-                  retention->mode, fmt::gmtime(std::chrono::system_clock::to_time_t(until)));
+                  "<RetainUntilDate>{}</RetainUntilDate></Retention>",
+                  retention->mode, until);
   const auto renewed = client_.Send({.method = "PUT",
                                      .key = key,
                                      .query = {{"retention", ""}},
@@ -83,6 +94,8 @@ Result<RetentionRenewal> S3ObjectLock::Renew(const std::string& key) {
   if (!renewed && renewed.error().code == Code::kUnavailable) {
     return std::unexpected(renewed.error());
   }
+  // After the bucket's period was lowered, the server refuses to shorten a lock.
+  if (IsLockedUntil(key, until)) return RetentionRenewal{.lasts = margin};
   return RetentionRenewal{
       .needs_upload = true,
       .warning = fmt::format("unchanged files are uploaded again, because their Object Lock "

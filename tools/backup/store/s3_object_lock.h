@@ -5,6 +5,7 @@
 #include <chrono>
 #include <mutex>
 #include <string>
+#include <string_view>
 
 #include "base/status.h"
 #include "tools/backup/store/object_store.h"
@@ -28,6 +29,7 @@ class S3ObjectLock {
   Result<DefaultRetention> AskDefault();
   // For credentials that may not read the bucket's settings.
   bool SeemsLocked();
+  bool IsLockedUntil(const std::string& key, std::string_view time);
 
   S3Client& client_;
   std::once_flag asks_;

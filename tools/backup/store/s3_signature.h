@@ -11,9 +11,9 @@
 
 namespace eddy::tools {
 
-// The header lines that authenticate the request, "host" included. Requires a URL with a path, in
-// the canonical form: escaped, with sorted parameters and "=" after every name. The request must
-// have no other header that begins with "x-amz-" than `more_headers`, which are among the lines.
+// All header lines of the request: `more_headers`, by their names in lower case, "host", and those
+// that authenticate them. Requires a URL with a path, in the canonical form: escaped, with sorted
+// parameters and "=" after every name.
 std::vector<std::string> SignS3Request(const S3Config& config, const AwsCredentials& credentials,
                                        std::string_view method, std::string_view url,
                                        std::string_view body,

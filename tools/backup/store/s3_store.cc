@@ -226,28 +226,19 @@ class S3Store final : public ObjectStore {
   }
 
   Result<std::string> Read(const std::string& name, uint64_t offset, size_t bytes) override {
-    S3Request request{.method = "GET",
-                      .key = KeyOf(name),
-                      .range = fmt::format("{}-{}", offset, offset + bytes - 1),
-                      .expected_errors = {"NoSuchKey", "InvalidRange", "InvalidObjectState"}};
-    if (const std::lock_guard lock(versions_mutex_); versions_.contains(name))
-      request.query["versionId"] = versions_.at(name);
-    request.response_bytes_max += bytes;
-    auto response = client_.Send(request);
-    if (!response) return std::unexpected(response.error());
-    if (response->error == "InvalidObjectState") {
-      return Fail(Code::kConflict,
-                  PathOf(name) +
-                      " is archived: use a newer backup, or retrieve the objects with 'aws s3api "
-                      "restore-object'. Exclude this prefix from the lifecycle rule");
+    auto data = ReadSome(name, offset, bytes);
+    while (data && data->size() < bytes) {
+      auto more = ReadSome(name, offset + data->size(), bytes - data->size());
+      if (!more) return more;
+      *data += *more;
     }
-    if (response->error == "NoSuchKey")
-      return Fail(Code::kCorruption, PathOf(name) + " is missing");
-    if (!response->error.empty() || response->body.size() < bytes) {
-      return Fail(Code::kCorruption, PathOf(name) + " is truncated");
-    }
-    if (response->body.size() > bytes) return NotAnS3Response(client_.config(), "byte range");
-    return std::move(response->body);
+    return data;
+  }
+
+  std::string warning() const override {
+    if (!client_.ignores_encryption()) return {};
+    return "the server has not confirmed --s3-sse, so it probably stores the backup without "
+           "encryption: use --key-file";
   }
 
   Result<std::unique_ptr<ObjectUpload>> BeginUpload(const std::string& name,
@@ -291,6 +282,37 @@ class S3Store final : public ObjectStore {
 
  private:
   std::string KeyOf(const std::string& name) const { return client_.config().prefix + name; }
+
+  // At least one byte. A server may answer with a part of the range (RFC 9110, 15.3.7).
+  Result<std::string> ReadSome(const std::string& name, uint64_t offset, size_t bytes) {
+    S3Request request{.method = "GET",
+                      .key = KeyOf(name),
+                      .range = fmt::format("{}-{}", offset, offset + bytes - 1),
+                      .expected_errors = {"NoSuchKey", "InvalidRange", "InvalidObjectState"}};
+    if (const std::lock_guard lock(versions_mutex_); versions_.contains(name))
+      request.query["versionId"] = versions_.at(name);
+    request.response_bytes_max += bytes;
+    auto response = client_.Send(request);
+    if (!response) return std::unexpected(response.error());
+    if (response->error == "InvalidObjectState") {
+      return Fail(Code::kConflict,
+                  PathOf(name) +
+                      " is archived: use a newer backup, or retrieve the objects with 'aws s3api "
+                      "restore-object'. Exclude this prefix from the lifecycle rule");
+    }
+    if (response->error == "NoSuchKey")
+      return Fail(Code::kCorruption, PathOf(name) + " is missing");
+    if (!response->error.empty()) return Fail(Code::kCorruption, PathOf(name) + " is truncated");
+    const size_t got = response->body.size();
+    const bool is_named_part = got > 0 && response->content_range.starts_with(fmt::format(
+                                              "bytes {}-{}/", offset, offset + got - 1));
+    if (got > bytes) return NotAnS3Response(client_.config(), "byte range");
+    if (got == bytes || is_named_part) return std::move(response->body);
+    return Fail(Code::kUnavailable,
+                fmt::format("the server sent only {} of {} bytes of {}: check the server and any "
+                            "proxy in front of it",
+                            got, bytes, PathOf(name)));
+  }
 
   // `cursors` maps each query parameter that asks for the next page to the element with its value.
   Status ForEachPage(S3Query query, const char* root, const S3Query& cursors,

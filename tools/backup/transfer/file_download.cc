@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <fstream>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <system_error>
 #include <utility>
 
+#include "base/stream_hash.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/store/transfer_pool.h"
 
@@ -20,8 +23,6 @@ namespace eddy::tools {
 namespace {
 
 constexpr const char* kPiecesSuffix = ".pieces";
-// The first attempt may only find that an earlier download is damaged.
-constexpr int kFileAttemptsMax = 3;
 
 struct FilePiece {
   uint64_t offset = 0;
@@ -34,12 +35,30 @@ uint64_t SegmentsPerPiece(uint64_t total_bytes) {
                               kObjectReadBytes / kSegmentBytes);
 }
 
+// Hands on the whole file, piece by piece, with the cipher applied.
+Status ReadThroughCipher(const std::optional<FileCipher>& cipher, const std::string& path,
+                         const std::function<Status(uint64_t offset, std::string_view)>& take) {
+  std::ifstream file(path, std::ios::binary);
+  std::string piece;
+  for (uint64_t offset = 0; file; offset += piece.size()) {
+    piece.resize(16 * kSegmentBytes);
+    file.read(piece.data(), std::ssize(piece));
+    piece.resize(static_cast<size_t>(file.gcount()));
+    if (cipher) cipher->Apply(offset, &piece);
+    if (Status taken = take(offset, piece); !taken) return taken;
+  }
+  return file.eof() ? Status() : SystemError("read", path);
+}
+
 // One attempt at one file. Fetch may run on several threads.
 class FileDownload {
  public:
   // `*flaw` is set if the file turns out to be damaged.
   FileDownload(Repository* repository, const WantedFile& wanted, std::string* flaw)
-      : reader_(repository, wanted.node, wanted.file), wanted_(wanted), flaw_(*flaw) {}
+      : repository_(*repository),
+        reader_(repository, wanted.node, wanted.file),
+        wanted_(wanted),
+        flaw_(*flaw) {}
 
   // The pieces to fetch. If there are none, call Finish.
   Result<std::vector<FilePiece>> Begin(uint64_t segments_per_piece) {
@@ -72,13 +91,18 @@ class FileDownload {
   }
 
   Status Fetch(const FilePiece& piece) {
-    const auto bytes = reader_.Read(piece.offset, piece.bytes);
+    // The store would fail each piece as slowly as the first.
+    if (is_refused_) return {};
+    auto bytes = reader_.Read(piece.offset, piece.bytes);
     if (bytes) {
+      if (wanted_.cipher) wanted_.cipher->Apply(piece.offset, &*bytes);
       const std::string marks((piece.bytes + kSegmentBytes - 1) / kSegmentBytes, '+');
       Status written = data_->WriteAt(piece.offset, *bytes);
       if (written) written = marks_->WriteAt(piece.offset / kSegmentBytes, marks);
       if (!written) return written;
-    } else if (bytes.error().code == Code::kCorruption) {
+    } else if (bytes.error().code != Code::kConflict &&
+               repository_.IsFaultOfObject(bytes.error())) {
+      if (bytes.error().code != Code::kCorruption) is_refused_ = true;
       const std::lock_guard lock(mutex_);
       flaw_ = bytes.error().text;
     } else {
@@ -89,9 +113,14 @@ class FileDownload {
 
   Status Finish() {
     if (!flaw_.empty()) return {};
-    const auto digest = HashFile(wanted_.path, nullptr);
-    if (!digest) return std::unexpected(digest.error());
-    if (*digest != wanted_.file.xxh3) flaw_ = "its checksum is wrong";
+    StreamHash hash;
+    Status read = ReadThroughCipher(wanted_.cipher, wanted_.path,
+                                    [&hash](uint64_t /*offset*/, std::string_view piece) {
+                                      hash.Add(piece);
+                                      return Status();
+                                    });
+    if (!read) return read;
+    if (hash.digest() != wanted_.file.xxh3) flaw_ = "its checksum is wrong";
     ::unlink(marks_path().c_str());
     return {};
   }
@@ -99,11 +128,13 @@ class FileDownload {
  private:
   std::string marks_path() const { return wanted_.path + kPiecesSuffix; }
 
+  Repository& repository_;
   RepositoryFile reader_;
   const WantedFile& wanted_;
   std::optional<PrivateFile> data_;
   std::optional<PrivateFile> marks_;
   std::atomic<size_t> unfetched_ = 0;
+  std::atomic<bool> is_refused_ = false;
   std::mutex mutex_;  // for flaw_, while pieces are in flight
   std::string& flaw_;
 };
@@ -142,7 +173,7 @@ Result<std::vector<std::string>> AttemptDownloads(Repository* repository,
 }  // namespace
 
 Result<std::vector<BackupFlaw>> DownloadFiles(Repository* repository, std::vector<WantedFile> files,
-                                              const CheckProgress& progress) {
+                                              bool retries, const CheckProgress& progress) {
   for (int attempt = 1;; ++attempt) {
     const auto found = AttemptDownloads(
         repository, files, [&](uint64_t bytes) { return progress(attempt == 1 ? bytes : 0); });
@@ -154,10 +185,22 @@ Result<std::vector<BackupFlaw>> DownloadFiles(Repository* repository, std::vecto
       flaws.push_back({files[i].node + "/" + files[i].file.name, (*found)[i]});
       damaged.push_back(std::move(files[i]));
     }
-    if (flaws.empty() || attempt == kFileAttemptsMax) return flaws;
-    for (const WantedFile& wanted : damaged) ::unlink(wanted.path.c_str());
+    if (flaws.empty() || !retries || attempt > 1) return flaws;
+    for (const WantedFile& wanted : damaged) {
+      // A wrong checksum does not tell which piece is damaged.
+      if (std::error_code ignored; !std::filesystem::exists(wanted.path + kPiecesSuffix, ignored))
+        ::unlink(wanted.path.c_str());
+    }
     files = std::move(damaged);
   }
+}
+
+Status ApplyCipherToFile(const FileCipher& cipher, const std::string& path) {
+  auto file = PrivateFile::Open(path);
+  if (!file) return std::unexpected(file.error());
+  return ReadThroughCipher(cipher, path, [&file](uint64_t offset, std::string_view piece) {
+    return file->WriteAt(offset, piece);
+  });
 }
 
 uint64_t DownloadedBytesAt(const std::string& path) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,14 +20,20 @@ namespace eddy::tools {
 struct WantedFile {
   std::string node;
   BackupFile file;
-  std::string path;  // local; it may hold the file already, or a part of it
+  std::string path;                       // local; it may hold the file already, or a part of it
+  std::optional<FileCipher> cipher = {};  // with which it is stored there
 };
 
-// Returns the files that are damaged in the store; what could be read of them is at their paths.
-// Requires Repository::Has for each. `progress` is called on this thread.
+// Returns the files that are damaged in the store, or that it refuses to send; what could be read
+// of them is at their paths. Each of those gets a second attempt if `retries`. Requires
+// Repository::Has for each. `progress` is called on this thread.
 [[nodiscard]] Result<std::vector<BackupFlaw>> DownloadFiles(Repository* repository,
                                                             std::vector<WantedFile> files,
+                                                            bool retries,
                                                             const CheckProgress& progress);
+
+// Encrypts a plain file in place, or decrypts an encrypted one.
+[[nodiscard]] Status ApplyCipherToFile(const FileCipher& cipher, const std::string& path);
 
 // The disk space that a complete or incomplete file takes.
 uint64_t DownloadedBytesAt(const std::string& path);

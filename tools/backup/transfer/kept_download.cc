@@ -1,14 +1,15 @@
 #include "tools/backup/transfer/kept_download.h"
 
+#include <unistd.h>
+
+#include <cstdio>
 #include <filesystem>
 #include <system_error>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "base/ids.h"
 #include "base/text/figures.h"
-#include "tools/backup/store/encryption.h"
 #include "tools/backup/transfer/file_download.h"
 
 namespace eddy::tools {
@@ -34,10 +35,32 @@ Status KeptDownload::Open(const std::string& place) {
   return {};
 }
 
-std::string KeptDownload::Want(const std::string& node, const BackupFile& file) {
-  const std::string content =
-      fmt::format("{}/{}/{}", node, file.name, IdToHex(file.xxh3.high, file.xxh3.low));
-  return *wanted_.insert(folder_->path() + "/" + Sha256Hex(content)).first;
+// An object that was uploaded again may have been damaged before.
+std::string KeptDownload::Want(const StoredObject& object) {
+  const std::string version =
+      fmt::format("{} {}", object.name, object.modified.time_since_epoch().count());
+  return *wanted_.insert(folder_->path() + "/" + Sha256Hex(version)).first;
+}
+
+Status KeptDownload::Lend(const std::string& path, const std::optional<FileCipher>& cipher,
+                          const std::string& to) {
+  if (IsLent(path)) return LinkFile(loans_.at(path).to, to);
+  // With a hard link, the download also survives a kill.
+  if (!cipher && ::link(path.c_str(), to.c_str()) == 0) return {};
+  if (std::rename(path.c_str(), to.c_str()) != 0) return SystemError("rename", path);
+  Status decrypted = cipher ? ApplyCipherToFile(*cipher, to) : Status();
+  if (decrypted) loans_[path] = {.to = to, .cipher = cipher};
+  return decrypted;
+}
+
+void KeptDownload::TakeBack(const std::string& directory) {
+  std::erase_if(loans_, [&](const auto& entry) {
+    const auto& [path, loan] = entry;
+    if (!loan.to.starts_with(directory + "/")) return false;
+    if (!loan.cipher || ApplyCipherToFile(*loan.cipher, loan.to))
+      (void)std::rename(loan.to.c_str(), path.c_str());
+    return true;
+  });
 }
 
 void KeptDownload::RemoveAllBut(const std::set<std::string>& wanted) const {
@@ -64,8 +87,7 @@ std::string KeptDownload::Keep() {
     bytes += DownloadedBytesAt(path);
   if (bytes == 0) return {};
   return fmt::format(
-      "The next restore reuses the {} that were downloaded. They are not encrypted, and only this "
-      "user can read them. To free the space now: rm -r {}",
+      "The next restore reuses the {} that were downloaded. To free the space now: rm -r {}",
       FormatBytes(bytes), ShellQuoted(folder_->Keep()));
 }
 

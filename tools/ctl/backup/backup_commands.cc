@@ -25,6 +25,7 @@
 #include "tools/backup/backup_location.h"
 #include "tools/backup/backup_manifest.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/catalog/backup_order.h"
 #include "tools/backup/covered_times.h"
 #include "tools/backup/create/backup_check.h"
 #include "tools/backup/create/backup_creation.h"
@@ -164,16 +165,18 @@ void AddClusterOfBackupsOption(Verb verb, std::string* cluster) {
       .Value("ID");
 }
 
-// Unreadable backups stay, because they may be that cluster's. `cluster` is an id or a name, or
-// empty for all.
+// An unreadable backup stays if it may be that cluster's. `cluster` is an id or a name, or empty
+// for all.
 Status KeepBackupsOfCluster(const std::string& cluster, const BackupLocation& location,
                             BackupList* list) {
   if (cluster.empty()) return {};
+  const bool is_id = std::ranges::count(list->backups, cluster, &FoundBackup::cluster_id) > 0;
   const size_t others = std::erase_if(list->backups, [&](const FoundBackup& backup) {
-    return backup.manifest && backup.cluster_id != cluster && backup.manifest->cluster != cluster;
+    if (is_id) return !backup.cluster_id.empty() && backup.cluster_id != cluster;
+    return backup.manifest && backup.manifest->cluster != cluster;
   });
   const auto is_readable = [](const FoundBackup& backup) { return backup.manifest.has_value(); };
-  if (others == 0 || std::ranges::any_of(list->backups, is_readable)) return {};
+  if (is_id || others == 0 || std::ranges::any_of(list->backups, is_readable)) return {};
   return Fail(Code::kInvalidArgument,
               fmt::format("no backup is of cluster {}; to see the ids: eddyctl backup list {}",
                           Quoted(cluster), location.Words()));
@@ -201,6 +204,8 @@ std::vector<std::string> BucketsNotCoveredBy(const FoundBackup& backup) {
 std::string RemarksOnBackup(const FoundBackup& backup, const BackupMarks& marks) {
   const BackupManifest& manifest = *backup.manifest;
   std::vector<std::string> remarks;
+  if (IsMisdated(manifest))
+    remarks.push_back("named by a wrong clock, and made " + FormatWallTime(manifest.created_at));
   if (marks.Has(manifest.id, BackupMark::kPin)) remarks.emplace_back("pinned");
   if (marks.Has(manifest.id, BackupMark::kService)) remarks.emplace_back("by backup run");
   if (!manifest.without.empty())
@@ -317,12 +322,12 @@ ExitCode RunVerify(GlobalOptions global, VerifyRun run) {
   const Output& output = global.output;
   const auto place = OpenBackupPlace(run.location);
   if (!place) return output.Fail(place.error());
-  auto list = (*place)->List();
+  auto list = run.all ? (*place)->List() : (*place)->ListNeeded(run.id);
   if (!list) return output.FailOutsideCluster(list.error());
   std::vector<FoundBackup>& backups = list->backups;
   // The cluster's record is about its newest backup, and a path to one backup does not show which
   // that is.
-  const bool is_whole_place = !backups.empty() &&
+  const bool is_whole_place = !backups.empty() && list->unread_newest_id.empty() &&
                               !run.location.path.starts_with(backups.back().path) &&
                               !run.location.s3_as_of;
   const auto newest = PathsOfNewestBackups(*list);
@@ -336,6 +341,7 @@ ExitCode RunVerify(GlobalOptions global, VerifyRun run) {
     backups = {std::move(*found)};
   }
   CatchInterrupt();
+  CatchHangUp();
   bool sound = true;
   Json shown = Json::array();
   for (const FoundBackup& backup : backups) {
@@ -349,6 +355,7 @@ ExitCode RunVerify(GlobalOptions global, VerifyRun run) {
                                          ExitCodeAfterInterrupt(verified.error()));
       }
       flaws = std::move(*verified);
+      NoteDamagedFiles(output, place->get(), *backup.manifest, flaws);
       if (is_whole_place && backup.path == newest.at(backup.cluster_id))
         ReportToCluster(global, {.verified = VerificationOf(run.location, *backup.manifest, flaws)},
                         &*backup.manifest);
@@ -608,6 +615,7 @@ void AddBackupCommands(Verb app) {
   AddLocationOptions(verify, "Backup directory or s3://BUCKET/PREFIX, or one backup in it",
                      &verified->location);
   AddDeletedObjectsOption(verify, &verified->location);
+  AddUploadOptions(verify, &verified->location);
   AddWorkDirectoryOption(verify, &verified->location);
   AddClusterOfBackupsOption(verify, &verified->cluster);
   const Option id = verify

@@ -3,21 +3,25 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <thread>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
+#include "server/insight/verdict/health.h"
 #include "tools/backup/export/export.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/json_reader.h"
 #include "tools/backup/export/key_source.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
+#include "tools/ctl/wait.h"
 #include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
@@ -26,6 +30,7 @@ namespace {
 
 struct ExportRun {
   std::string bucket = "default";
+  std::string prefix;
   std::string keys_file;
   bool all_buckets = false;
   bool direct = false;
@@ -34,8 +39,43 @@ struct ExportRun {
 
 struct ExportEnd {
   ExportCounts counts;
+  bool has_listed_key = false;  // with any prefix
   std::optional<Error> source_error;
 };
+
+// Members list only their own records, and a read with a sloppy quorum can miss a write. Returns
+// why that may leave out acknowledged writes, or nothing. Hints get `patience` to be delivered.
+std::string FindHiddenWrites(const GlobalOptions& global, const wire::NodeStatus& entry,
+                             Duration patience) {
+  const auto end = std::chrono::steady_clock::now() + patience;
+  std::vector<client::Address> waiting = AddressesOfMembers(entry);
+  for (;; std::this_thread::sleep_for(kLookEvery)) {
+    const auto statuses = AskStatusOfAll(global, waiting);
+    std::vector<client::Address> with_hints;
+    std::string holder;
+    for (size_t i = 0; i < statuses.size(); ++i) {
+      // A member that does not answer is reported when its keys are listed.
+      if (!statuses[i]) continue;
+      for (const wire::MemberStatus& member : CurrentMembers(*statuses[i])) {
+        if (!member.reachable)
+          return fmt::format("{} cannot reach {}", statuses[i]->name, member.name);
+      }
+      if (insight::CounterOf({.member = {}, .status = statuses[i]}, "now_hinted_keys") > 0U) {
+        with_hints.push_back(waiting[i]);
+        holder = statuses[i]->name;
+      }
+    }
+    if (with_hints.empty()) return "";
+    if (std::chrono::steady_clock::now() >= end) return holder + " has undelivered hints";
+    waiting = std::move(with_hints);
+  }
+}
+
+// Any other bucket exists only by its keys.
+bool IsDeclared(const BucketSettings& buckets, const std::string& bucket) {
+  return bucket == "default" || bucket == "redis" || BucketSettings::ParentOf(bucket) == "redis" ||
+         buckets.OwnProperties().contains(bucket);
+}
 
 ExportEnd RunExport(const ExportRun& run, const Output& output, client::Client* client,
                     KeySource* source, Progress* progress) {
@@ -61,7 +101,9 @@ ExportEnd RunExport(const ExportRun& run, const Output& output, client::Client* 
       more =
           state && *state != KeySource::State::kEnd && !Interrupted() && std::ferror(stdout) == 0;
       starved = more && *state == KeySource::State::kWaiting;
-      if (more && !starved) keys.Take(std::move(key));
+      if (!more || starved) continue;
+      end.has_listed_key = true;
+      if (key.key.starts_with(run.prefix)) keys.Take(std::move(key));
     }
     if (keys.HasLargeKey()) {
       keys.ReadLargeKey([client](wire::ClientRequest request) {
@@ -103,9 +145,9 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   run.options.buckets = std::move(terms->buckets);
   run.options.now = [clock = terms->clock] { return clock.Now(); };
   const std::string only_bucket = run.all_buckets ? std::string() : run.bucket;
-  if (const auto checked = CheckForLostKeys(global, *status, only_bucket); !checked) {
-    return output.Fail(checked.error());
-  }
+  const auto has_lost_keys = CheckForLostKeys(global, *status, only_bucket);
+  if (!has_lost_keys) return output.Fail(has_lost_keys.error());
+  std::string hidden = FindHiddenWrites(global, *status, global.timeout);
   KeysOfCluster cluster(global, CurrentMembers(*status), only_bucket);
 
   CatchInterrupt();
@@ -116,6 +158,13 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   const ExportEnd end = RunExport(run, output, client->get(), source, &progress);
   progress.Hide();
 
+  if (hidden.empty() && !Interrupted()) hidden = FindHiddenWrites(global, *status, global.timeout);
+  if (!hidden.empty()) {
+    output.Aside(fmt::format(
+        "eddyctl: this export may lack writes, because {}. Repeat it when 'eddyctl status' shows a "
+        "healthy cluster",
+        hidden));
+  }
   for (const std::string& node : cluster.left_out()) {
     output.Aside(fmt::format("eddyctl: skipped {}; keys that only it holds are missing", node));
   }
@@ -131,8 +180,15 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
     exit_code = output.Fail(*end.source_error);
   } else if (Interrupted()) {
     exit_code = ExitCode::kInterrupted;
-  } else if (end.counts.failed > 0 || !cluster.left_out().empty()) {
+  } else if (end.counts.failed > 0 || !cluster.left_out().empty() || !hidden.empty() ||
+             *has_lost_keys) {
     exit_code = ExitCode::kPartial;
+  } else if (!file && !run.all_buckets && !end.has_listed_key &&
+             !IsDeclared(run.options.buckets, run.bucket)) {
+    return output.Fail({Code::kInvalidArgument,
+                        fmt::format("there is no bucket {}: it has neither keys nor properties. "
+                                    "'eddyctl bucket list --usage' shows the buckets",
+                                    Quoted(run.bucket))});
   }
   if (exit_code != ExitCode::kOk || output.err_is_terminal()) {
     output.Note(fmt::format("{} exported, {} absent, {} failed", FormatCount(end.counts.exported),
@@ -148,6 +204,7 @@ void AddExportCommand(Verb app) {
   const auto run = std::make_shared<ExportRun>();
   verb.Take("--bucket", &run->bucket, "The bucket [default]").Value("NAME");
   verb.Flag("--all-buckets", &run->all_buckets, "Export every bucket, but no tables");
+  verb.Take("--prefix", &run->prefix, "Export only the keys that begin with this").Value("TEXT");
   verb.Take("--keys", &run->keys_file,
             "Export only the keys listed in this JSON Lines file, such as one that was imported; - "
             "for standard input")

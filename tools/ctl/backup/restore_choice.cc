@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,12 +21,23 @@ namespace eddy::tools {
 
 namespace {
 
-// An unreadable backup stays, because it may be the newest of one of them.
+// An unreadable backup of an unknown cluster stays, because it may be the newest of one of them.
 BackupList BackupsOfClusters(BackupList list, const std::vector<std::string>& ids) {
   std::erase_if(list.backups, [&](const FoundBackup& backup) {
-    return backup.manifest && std::ranges::count(ids, backup.cluster_id) == 0;
+    return !backup.cluster_id.empty() && std::ranges::count(ids, backup.cluster_id) == 0;
   });
   return list;
+}
+
+// The clusters that only marks name, because none of their manifests can be read.
+std::vector<std::string> IdsOfUnreadableClusters(const BackupList& list,
+                                                 const ClusterLineage& lineage) {
+  std::set<std::string> ids;
+  for (const FoundBackup& backup : list.backups) {
+    if (!backup.cluster_id.empty() && !lineage.clusters().contains(backup.cluster_id))
+      ids.insert(backup.cluster_id);
+  }
+  return {ids.begin(), ids.end()};
 }
 
 std::vector<std::string> IdsOfAncestors(const ClusterLineage::Cluster& cluster) {
@@ -35,19 +47,22 @@ std::vector<std::string> IdsOfAncestors(const ClusterLineage::Cluster& cluster) 
 
 std::unexpected<ExitCode> AskForCluster(const Output& output, const RestoreFlags& flags,
                                         const Error& error, const ClusterLineage& lineage,
-                                        std::vector<std::string> ids, const std::string& target) {
-  std::ranges::sort(ids, {},
-                    [&](const std::string& id) { return lineage.clusters().at(id).newest->id; });
+                                        const std::vector<std::string>& ids,
+                                        const std::string& target) {
   std::vector<std::string> details;
   for (const std::string& id : ids) {
+    if (!lineage.clusters().contains(id)) {
+      details.push_back(fmt::format("Cluster {} has backups, but none of them can be read.", id));
+      continue;
+    }
     const ClusterLineage::Cluster& cluster = lineage.clusters().at(id);
     const std::vector<std::string> ancestors = IdsOfAncestors(cluster);
     const size_t nodes = ring::CountMachines(cluster.newest->nodes, &BackupNode::name);
     details.push_back(
-        fmt::format("Cluster {}{}{} has backups from {} to {}, the last of {} node{} and {}.", id,
+        fmt::format("Cluster {}{}{} made its last backup at {}, of {} node{} and {}.", id,
                     id == target ? ", which is this one," : "",
                     ancestors.empty() ? "" : fmt::format(" (restored from {})", Listed(ancestors)),
-                    cluster.oldest->id, cluster.newest->id, nodes, nodes == 1 ? "" : "s",
+                    FormatWallTime(cluster.newest->created_at), nodes, nodes == 1 ? "" : "s",
                     FormatBytes(cluster.newest->bytes())));
     details.push_back("  To restore it: " + CommandAgain(flags.verb).With("--cluster", id).Text());
   }
@@ -58,7 +73,8 @@ std::expected<BackupList, ExitCode> NarrowToNamedCluster(const Output& output,
                                                          const RestoreFlags& flags,
                                                          const BackupList& list) {
   const ClusterLineage lineage(list);
-  if (lineage.clusters().contains(flags.cluster)) return BackupsOfClusters(list, {flags.cluster});
+  if (std::ranges::count(list.backups, flags.cluster, &FoundBackup::cluster_id) > 0)
+    return BackupsOfClusters(list, {flags.cluster});
   const auto ids = std::views::keys(lineage.clusters());
   return AskForCluster(output, flags,
                        {Code::kInvalidArgument,
@@ -108,12 +124,14 @@ std::expected<BackupList, ExitCode> NarrowBackups(const GlobalOptions& global,
   if (!flags.id.empty()) return list;
   if (!flags.up_to.empty()) return NarrowToLastBackup(output, flags, std::move(list));
   const ClusterLineage lineage(list);
-  if (lineage.clusters().size() < 2) return list;
+  const std::vector<std::string> unreadable = IdsOfUnreadableClusters(list, lineage);
+  if (lineage.clusters().empty() || lineage.clusters().size() + unreadable.size() < 2) return list;
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(output.Fail(status.error()));
   const std::string target = AskClusterId(global, *status, list);
   std::vector<std::string> candidates = lineage.CandidatesFor(target);
   if (OnlyTargetCoversTime(flags, list, candidates, target)) candidates = {target};
+  if (target.empty()) candidates.insert(candidates.end(), unreadable.begin(), unreadable.end());
   if (candidates.size() > 1) {
     return AskForCluster(
         output, flags,
@@ -122,16 +140,10 @@ std::expected<BackupList, ExitCode> NarrowBackups(const GlobalOptions& global,
                                       flags.location.path, candidates.size())},
         lineage, candidates, target);
   }
-  const std::string meant = candidates.front();
-  const std::vector<std::string> ancestors = IdsOfAncestors(lineage.clusters().at(meant));
   // The time may be from before the cluster was restored.
   if (flags.at) {
+    const auto ancestors = IdsOfAncestors(lineage.clusters().at(candidates.front()));
     candidates.insert(candidates.end(), ancestors.begin(), ancestors.end());
-  } else if (meant != target) {
-    output.Aside(
-        fmt::format("This restores cluster {}, which was restored from {} and has taken its place. "
-                    "--cluster chooses another.",
-                    meant, Listed(ancestors)));
   }
   return BackupsOfClusters(list, candidates);
 }

@@ -13,6 +13,8 @@
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
 #include "node/cluster/settings.h"
+#include "server/insight/settings/lost_buckets.h"
+#include "server/insight/settings/lost_zones.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -46,6 +48,13 @@ Status ClusterRestore::Read() {
     return std::unexpected(kUnreadable);
   }
   return {};
+}
+
+bool ClusterRestore::HasHadLossSince(uint64_t version) const {
+  return std::ranges::any_of(versions_, [&](const auto& each) {
+    return each.second > version && (each.first == insight::LostBuckets::kSetting ||
+                                     each.first == insight::kLostZonesSetting);
+  });
 }
 
 bool ClusterRestore::HasLockedKeys(const std::string& bucket) const {

@@ -24,6 +24,8 @@ class ClusterRestore {
   // What the cluster has now. kDenied if the user may not see that.
   [[nodiscard]] Status Read();
   const SettingValues& current() const { return target_.settings; }
+  // Whether the cluster has marked or noted a loss since this version of its settings.
+  bool HasHadLossSince(uint64_t version) const;
   // Whether a restore has locked keys of the bucket, or of any if the name is empty.
   bool HasLockedKeys(const std::string& bucket) const;
   // Instead of Read, for a user who may only see the buckets.

@@ -16,6 +16,7 @@
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "base/text/words.h"
+#include "server/insight/verdict/health.h"
 #include "storage/identity.h"
 #include "tools/backup/create/backup_reports.h"
 #include "tools/backup/typed_time.h"
@@ -26,6 +27,7 @@
 #include "tools/ctl/backup/restore_plan.h"
 #include "tools/ctl/backup/restore_report.h"
 #include "tools/ctl/backup/restore_source.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
@@ -118,7 +120,6 @@ class RestoreWork {
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!overwritten) return output_.Fail(overwritten.error());
     if (const auto ended = plan_->AskConsent(*overwritten)) return *ended;
-    CatchHangUp();
     if (const auto ended = plan_->ApplyBeforeKeys()) return *ended;
     if (Status recorded = BeginRecord(); !recorded) return output_.Fail(recorded.error());
     auto keys = RestoreKeys();
@@ -143,7 +144,9 @@ class RestoreWork {
     status_ = *status;
     if (Status allowed = CheckRightToRestore(); !allowed) return output_.Fail(allowed.error());
     if (Status possible = CompleteOptions(); !possible) return output_.Fail(possible.error());
+    // From here on, the work directory may hold decrypted files.
     CatchInterrupt();
+    CatchHangUp();
     if (const auto ended = source_.Verify()) return ended;
     Status opened = source_.Open();
     while (!opened && opened.error().code == Code::kConflict &&
@@ -317,6 +320,18 @@ class RestoreWork {
     return *status;
   }
 
+  // Since the source's oldest data. The number of a removal is its time, or later.
+  bool HasRemovedTombstones() const {
+    const WallTime since = source_.OldestMoment();
+    bool is_known = false;
+    for (const auto& status : AskStatusOfAll(global_, AddressesOfMembers(status_))) {
+      const auto round = insight::CounterOf({.member = {}, .status = status}, "now_removal_round");
+      if (round > static_cast<uint64_t>(since.time_since_epoch().count())) return true;
+      is_known |= round.has_value();
+    }
+    return !is_known;
+  }
+
   Result<RestoredKeys> RunPass(RestoreOptions options, const RestorePass::Scope& scope) {
     const auto terms = AskTerms(global_);
     if (!terms) return std::unexpected(terms.error());
@@ -324,6 +339,7 @@ class RestoreWork {
     options.buckets_now = terms->buckets;
     options.command = source_.Again().Text();
     options.reports_displaced = !plan_->is_origin() && !options.is_copy && !flags_.keep_newer;
+    options.has_forgotten_deletes = plan_->is_origin() && HasRemovedTombstones();
     return RestorePass(output_, flags_, *plan_, &source_, scope)
         .Run(client_.get(), std::move(options));
   }
@@ -411,7 +427,9 @@ class RestoreWork {
     const bool lacks_nodes =
         !source_.missing().empty() && source_.LacksMachines(plan_->buckets_then());
     if (is_whole && completion_.indexes && !lacks_nodes) {
-      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, keys.unfilled);
+      UnfilledKeys unfilled = keys.unfilled;
+      unfilled.insert(keys.deleted_or_lost.begin(), keys.deleted_or_lost.end());
+      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, unfilled);
       if (!losses) return StopWith(losses.error(), ExitCode::kPartial);
       completion_.losses = *std::move(losses);
     }
@@ -426,7 +444,7 @@ class RestoreWork {
     return RestoreReport(flags_, source_, *plan_, keys, completion_).Print(output_);
   }
 
-  // Later backups carry them, so that the next restore knows which cluster is the successor.
+  // Later backups carry them, so that its next restore does not ask which cluster is meant.
   void RecordAncestors() const {
     insight::BackupEvent event{.at = WallTimeNow(), .ancestors = source_.Ancestors()};
     if (event.ancestors.empty()) return;
@@ -481,10 +499,15 @@ class RestoreWork {
 };
 
 ExitCode RunRestoreWithDownload(const GlobalOptions& global, RestoreFlags flags) {
-  const auto download = std::make_shared<KeptDownload>(flags.location.WorkDirectory());
+  const auto download =
+      std::make_shared<KeptDownload>(flags.location.WorkDirectory(), flags.despite_damage);
   flags.location.download = download;
-  const ExitCode code = RestoreWork(global, flags).Run();
-  if (code == ExitCode::kOk && !flags.plan) return code;
+  auto work = std::make_unique<RestoreWork>(global, flags);
+  const ExitCode code = work->Run();
+  const bool is_done = code == ExitCode::kOk && !flags.plan;
+  if (is_done) download->ForgetLoans();
+  work.reset();  // gives the lent files back
+  if (is_done) return code;
   if (const std::string kept = download->Keep(); !kept.empty()) global.output.Aside(kept);
   return code;
 }
@@ -524,11 +547,9 @@ void AddRestoreCommand(Verb backup) {
       "restore",
       "Merge a backup into a running cluster of any size. Another cluster also gets the "
       "bucket properties, users and functions that it lacks; missing tables are created; existing "
-      "settings stay, "
-      "and so does newer data unless you pass --overwrite or --exact. A key deleted since the "
-      "backup stays "
-      "deleted while its "
-      "tombstone exists (reap_minutes), unless you pass --over-deletes");
+      "settings stay, and so does newer data unless you pass --overwrite or --exact. A key that "
+      "was "
+      "deleted since the backup stays deleted, unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreFlags>(RestoreFlags{.verb = restore});
   AddLocationOptions(restore,
                      "Backup directory or s3://BUCKET/PREFIX, one backup in it, or copies of all "

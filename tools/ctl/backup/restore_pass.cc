@@ -56,6 +56,7 @@ RestorePass::RestorePass(const Output& output, const RestoreFlags& flags, const 
 
 RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) && {
   options.lost = plan_.lost();
+  options.has_had_loss = plan_.has_had_loss();
   options.buckets_then = plan_.buckets_then();
   options.name_of = [this](const std::string& key) { return NameOf(key); };
   options.bucket_for = [this](std::string_view bucket) {
@@ -82,6 +83,7 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   keys_.account = restore.tally().account();
   keys_.displaced = restore.tally().displaced();
   keys_.unfilled = restore.tally().unfilled();
+  keys_.deleted_or_lost = restore.tally().deleted_or_lost();
   keys_.equal_collections = restore.tally().equal_collections();
   if (restore.tally().first_failed() || !keys_.complete)
     keys_.continue_from = TokenToContinue(restore);

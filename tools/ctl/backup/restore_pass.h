@@ -27,6 +27,7 @@ struct RestoredKeys {
   RestoreCounts counts;
   KeyAccount account;
   UnfilledKeys unfilled;
+  UnfilledKeys deleted_or_lost;
   KeyAccount displaced;        // as RestoreTally::displaced
   KeyAccount later;            // as RestoreTally::later
   Status listed;               // whether all of those were found

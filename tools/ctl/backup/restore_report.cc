@@ -35,8 +35,7 @@ RestoreReport::RestoreReport(const RestoreFlags& flags, const RestoreSource& sou
       completion_(completion),
       account_(keys.account) {
   account_.SetCommand(KeyOutcome::kNewer, OverwriteCommand().Text());
-  account_.SetCommand(KeyOutcome::kDeleted,
-                      source_.Again().Without("--continue-from").With("--over-deletes").Text());
+  account_.SetCommand(KeyOutcome::kDeleted, OverDeletesCommand().Text());
   if (!keys.continue_from) return;
   token_ = fmt::format("{:016x}", *keys.continue_from);
   account_.SetCommand(KeyOutcome::kFailed, source_.Again().With("--continue-from", *token_).Text());
@@ -48,6 +47,10 @@ CommandAgain RestoreReport::OverwriteCommand() const {
   // Without a terminal nobody could answer its question.
   if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
   return overwrite;
+}
+
+CommandAgain RestoreReport::OverDeletesCommand() const {
+  return source_.Again().Without("--continue-from").With("--over-deletes");
 }
 
 CommandAgain RestoreReport::KeepNewerCommand() const {
@@ -88,6 +91,7 @@ ExitCode RestoreReport::ChooseExitCode() const {
   if (Interrupted()) return ExitCode::kInterrupted;
   if (!keys_.complete || keys_.counts.failed > 0 || !completion_.settings ||
       source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 || NeedsChoice() ||
+      !keys_.deleted_or_lost.empty() || !source_.left_behind().empty() ||
       !completion_.losses.still_lost.empty() || !source_.time().left_out().empty() ||
       (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
       plan_.is_half_restored() || !completion_.record || !completion_.regions ||
@@ -125,6 +129,11 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
   for (const auto& [bucket, keys] : keys_.unfilled) {
     object["may_lack_data"].push_back(keys.Examples(KeyOutcome::kNewer));
   }
+  for (const auto& [bucket, keys] : keys_.deleted_or_lost) {
+    object["deleted_or_lost"][bucket] = keys.ToJson().at("newer");
+    object["deleted_or_lost"][bucket]["command"] = OverDeletesCommand().Text();
+  }
+  for (const auto& [id, buckets] : source_.left_behind()) object["left_behind"][id] = buckets;
   if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
   if (flags_.at) object["left_out"] = source_.time().left_out();
   object["uncovered_buckets"] = source_.uncovered();
@@ -184,6 +193,7 @@ void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
                              fmt::join(std::views::keys(plan_.settings().after_keys), ", "),
                              completion_.settings.error().text));
   }
+  PrintLeftOut(output);
   PrintLosses(output);
   if (!completion_.indexes) output.Aside("Incomplete: " + completion_.indexes.error().text);
   PrintLeftovers(output);
@@ -238,6 +248,31 @@ void RestoreReport::PrintLeftovers(const Output& output) const {
                              left->AbandonCommand()));
     if (!token_) output.Aside("To continue: " + left->continue_command);
   }
+}
+
+void RestoreReport::PrintLeftOut(const Output& output) const {
+  for (const auto& [id, buckets] : source_.left_behind()) {
+    CommandAgain later(flags_.verb);
+    later.Without("--up-to").Without("--exact").Without("--continue-from");
+    output.Aside(fmt::format(
+        "Incomplete: backup {} has newer keys of {}, but may lack other writes or parts of their "
+        "transactions. To add those keys anyway: {}",
+        id, insight::SayBuckets({buckets.begin(), buckets.end()}, buckets.size()),
+        later.With("--backup", id).Text()));
+  }
+  if (keys_.deleted_or_lost.empty()) return;
+  for (const auto& [bucket, keys] : keys_.deleted_or_lost) {
+    const uint64_t count = keys.count(KeyOutcome::kNewer);
+    output.Aside(fmt::format("Incomplete: {} {} left out: {}", FormatCount(count),
+                             count == 1 ? "key was" : "keys were",
+                             keys.Examples(KeyOutcome::kNewer)));
+  }
+  output.Aside(
+      "Their data may have been deleted or lost, and the tombstones that would tell are "
+      "gone. To restore it, and so undo those deletes: " +
+      OverDeletesCommand().Text());
+  if (!completion_.losses.still_lost.empty())
+    output.Aside("To continue without it: eddyctl cluster accept-loss --all");
 }
 
 void RestoreReport::PrintLosses(const Output& output) const {

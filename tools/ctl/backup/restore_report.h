@@ -44,6 +44,8 @@ class RestoreReport {
   bool NeedsChoice() const { return LeavesChoiceOpen(flags_, plan_, keys_); }
   CommandAgain KeepNewerCommand() const;
   void PrintChoice(const Output& output) const;
+  void PrintLeftOut(const Output& output) const;
+  CommandAgain OverDeletesCommand() const;
   void PrintLosses(const Output& output) const;
   CommandAgain OverwriteCommand() const;
   std::string SayCounts() const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <iterator>
 #include <ranges>
 #include <set>
 #include <span>
@@ -48,11 +49,10 @@ bool IsBucketOfEveryCluster(const std::string& bucket) {
 // The option and value that choose the cluster's last backup before `chosen` without the flaw.
 std::optional<std::pair<std::string, std::string>> OptionForBackupWithout(
     bool (*has_flaw)(const BackupManifest&), const BackupList& list, const FoundBackup& chosen) {
-  for (const FoundBackup& other : std::views::reverse(list.backups)) {
-    if (other.manifest && other.cluster_id == chosen.cluster_id &&
-        other.manifest->id < chosen.manifest->id && !has_flaw(*other.manifest)) {
-      return std::pair(BackupsNeededBy(list.backups, other).empty() ? "--backup" : "--up-to",
-                       other.manifest->id);
+  for (const FoundBackup* const other : BackupsBefore(list.backups, chosen)) {
+    if (!has_flaw(*other->manifest)) {
+      return std::pair(BackupsNeededBy(list.backups, *other).empty() ? "--backup" : "--up-to",
+                       other->manifest->id);
     }
   }
   return std::nullopt;
@@ -99,10 +99,13 @@ Result<BackupList> RestoreSource::List() {
   auto place = OpenBackupPlace(flags_.location);
   if (!place) return std::unexpected(place.error());
   place_ = std::move(*place);
-  auto list = place_->List();
+  // These options choose among all backups.
+  const bool needs_all = flags_.at || flags_.at_latest || !flags_.up_to.empty();
+  auto list = needs_all ? place_->List() : place_->ListNeeded(flags_.id);
   if (!list) return list;
   for (const FoundBackup& backup : list->backups) {
     if (backup.manifest) newest_ids_[backup.cluster_id] = backup.manifest->id;
+    if (!list->unread_newest_id.empty()) newest_ids_[backup.cluster_id] = list->unread_newest_id;
   }
   return list;
 }
@@ -134,14 +137,13 @@ void RestoreSource::SayEarlier(const FoundBackup& newest, const FoundBackup& ear
   };
   output_.Aside(fmt::format(
       "This takes {} from backup {}, which is {} older, because later backups lack too many "
-      "replicas{}.",
+      "replicas{}.{}",
       insight::SayBuckets(buckets, buckets.size()), earlier.manifest->id,
       FormatSeconds(static_cast<uint64_t>(behind / std::chrono::seconds(1))),
-      std::ranges::any_of(buckets, is_covered) ? " of some, and they can share transactions" : ""));
-  CommandAgain later(flags_.verb);
-  later.Without("--up-to").Without("--exact").Without("--continue-from");
-  output_.Aside("To add afterwards the newer keys that the later backup has: " +
-                later.With("--backup", newest.manifest->id).Text());
+      std::ranges::any_of(buckets, is_covered) ? " of some, and they can share transactions" : "",
+      std::ranges::any_of(buckets, [this](const std::string& name) { return IsEventual(name); })
+          ? " Eventually consistent buckets also get what the later backups have."
+          : ""));
 }
 
 bool RestoreSource::FindAnother(const std::string& why) {
@@ -177,15 +179,7 @@ Status RestoreSource::TakeChosen() {
     const bool none = copies.error().code == Code::kInvalidArgument;
     return std::unexpected(none ? found.error() : copies.error());
   }
-  const bool may_use_earlier = flags_.id.empty() && !flags_.at;
-  if (may_use_earlier && !flags_.bucket.empty()) {
-    // The newest backup would be downloaded for nothing.
-    const BucketSources sources = ChooseBucketSources(list->backups, *found, flags_.bucket);
-    if (!sources.earlier.empty()) {
-      SayEarlier(*found, *sources.earlier.front().backup, {flags_.bucket});
-      found = time_.Choose({.backups = {*sources.earlier.front().backup}, .partials = {}});
-    }
-  } else if (may_use_earlier) {
+  if (flags_.id.empty() && !flags_.at) {
     for (const FoundBackup* needed : BackupsNeededBy(list->backups, *found)) Hold(*needed);
   }
   Hold(*found);
@@ -345,20 +339,46 @@ Result<std::vector<BackupReader::Directory>> RestoreSource::OpenPast() {
   return std::move(past->directories);
 }
 
-Result<std::vector<BackupReader::Directory>> RestoreSource::OpenEarlier(Earlier* earlier) {
-  const BackupManifest& manifest = *earlier->backup.manifest;
-  auto local = place_->Open(earlier->backup);
+bool RestoreSource::IsEventual(const std::string& bucket) const {
+  return buckets_.known() && bucket != kBuiltInParent && !buckets_.Linearizable(bucket) &&
+         !buckets_.HasLog(bucket);
+}
+
+void RestoreSource::Restrict(const BucketChoice& buckets,
+                             std::span<BackupReader::Directory> directories) const {
+  for (BackupReader::Directory& directory : directories) {
+    directory.supplies = [this, buckets](std::string_view bucket) {
+      return buckets.Contains(notes_.ListedNameOf(bucket));
+    };
+  }
+}
+
+Status RestoreSource::AddEarlier(const BucketSources::Earlier& source, bool covers,
+                                 std::vector<BackupReader::Directory>* directories) {
+  const BackupManifest& manifest = *source.backup->manifest;
+  auto local = place_->Open(*source.backup);
   if (!local) return std::unexpected(local.error());
-  earlier->local = std::move(*local);
-  const auto flaw = Load(manifest, earlier->local.get());
+  const auto flaw = Load(manifest, local->get());
   if (!flaw) return std::unexpected(flaw.error());
   if (*flaw && !flags_.despite_damage)
-    return std::unexpected(BackupIsDamaged(earlier->backup.path, **flaw));
+    return std::unexpected(BackupIsDamaged(source.backup->path, **flaw));
+  if (!covers) partial_.push_back(earlier_.size());
+  Earlier& earlier = earlier_.emplace_back(
+      Earlier{.backup = *source.backup, .buckets = source.buckets, .local = std::move(*local)});
+  std::erase_if(earlier.buckets, [&](const auto& name) { return !covers && !IsEventual(name); });
   StoredSettings then;
-  auto directories = OpenAtBackup(DirectoriesOfBackup(manifest, *earlier->local), manifest, &then);
-  // Tables may have been deleted or created since, and their items come from here.
+  auto opened = OpenAtBackup(DirectoriesOfBackup(manifest, *earlier.local), manifest, &then);
+  if (!opened) return std::unexpected(opened.error());
+  const BucketChoice supplied{.names = {earlier.buckets.begin(), earlier.buckets.end()}};
+  Restrict(supplied, *opened);
+  for (BackupReader::Directory& directory : *opened) {
+    directory.name += " of backup " + manifest.id;
+    directories->push_back(std::move(directory));
+  }
+  // Tables may have been deleted or created since, and their items come only from here.
   const auto is_supplied = [&](const insight::Table& table) {
-    return std::ranges::count(earlier->buckets, notes_.ListedNameOf(table.Bucket())) > 0;
+    const std::string parent = notes_.ListedNameOf(table.Bucket());
+    return supplied.Contains(parent) && !IsEventual(parent);
   };
   const std::string prefix(insight::kTableSettingPrefix);
   for (const auto& [name, table] : TablesIn(stored_.values)) {
@@ -367,7 +387,30 @@ Result<std::vector<BackupReader::Directory>> RestoreSource::OpenEarlier(Earlier*
   for (const auto& [name, table] : TablesIn(then.values)) {
     if (is_supplied(table)) stored_.values.emplace(prefix + name, then.values.at(prefix + name));
   }
-  return directories;
+  return {};
+}
+
+Status RestoreSource::FindLeftBehind(const BackupManifest& later, const LocalBackup& local) {
+  StoredSettings ignored;
+  auto directories = OpenAtBackup(DirectoriesOfBackup(later, local), later, &ignored);
+  if (!directories) return std::unexpected(directories.error());
+  Restrict(unmerged_, *directories);
+  auto newer = BackupReader::Open(std::move(*directories), storage::FirstKeyOf(0));
+  if (!newer) return std::unexpected(newer.error());
+  BackupReader& restored = ReadFrom(0);
+  std::optional<BackupRecord> taken = restored.Next();
+  for (auto next = newer->Next(); next && !Interrupted(); next = newer->Next()) {
+    while (taken && taken->key < next->key) taken = restored.Next();
+    const lattice::CausalContext& seen = next->record.context();
+    const bool is_in_restore =
+        taken && taken->key == next->key
+            ? taken->record == next->record ||
+                  (taken->record.context() != seen && taken->record.context().Covers(seen))
+            : next->record.IsTombstone();
+    if (!is_in_restore)
+      left_behind_[later.id].insert(notes_.ListedNameOf(storage::DecodeKey(next->key)->bucket));
+  }
+  return {};
 }
 
 Status RestoreSource::AddEarlierBackups(std::vector<BackupReader::Directory>* directories) {
@@ -390,26 +433,19 @@ Status RestoreSource::AddEarlierBackups(std::vector<BackupReader::Directory>* di
                     insight::SayBuckets(uncovered_, uncovered_.size())));
   }
   if (sources.earlier.empty()) return {};
-  const auto supplies = [this](BucketChoice choice) {
-    return [this, listed = std::move(choice)](std::string_view bucket) {
-      return listed.Contains(notes_.ListedNameOf(bucket));
-    };
-  };
-  BucketChoice rest{.is_inverted = true};
-  for (const BucketSources::Earlier& source : sources.earlier)
-    rest.names.insert(source.buckets.begin(), source.buckets.end());
-  for (BackupReader::Directory& directory : *directories) directory.supplies = supplies(rest);
+  // Eventually consistent records merge, so the later backups add what they have of those.
   for (const auto& [backup, buckets] : sources.earlier) {
-    SayEarlier(chosen, *backup, buckets);
-    ClearMarksOfLoss(buckets, &stored_.values);
-    earlier_.push_back({.backup = *backup, .buckets = buckets, .local = nullptr});
-    auto opened = OpenEarlier(&earlier_.back());
-    if (!opened) return std::unexpected(opened.error());
-    for (BackupReader::Directory& directory : *opened) {
-      directory.name += " of backup " + backup->manifest->id;
-      directory.supplies = supplies({.names = {buckets.begin(), buckets.end()}});
-      directories->push_back(std::move(directory));
-    }
+    std::ranges::copy_if(buckets, std::inserter(unmerged_.names, unmerged_.names.end()),
+                         [this](const std::string& name) { return !IsEventual(name); });
+  }
+  Restrict({.is_inverted = true, .names = unmerged_.names}, *directories);
+  for (const BucketSources::Earlier& source : sources.earlier) {
+    SayEarlier(chosen, *source.backup, source.buckets);
+    ClearMarksOfLoss(source.buckets, &stored_.values);
+    if (Status added = AddEarlier(source, /*covers=*/true, directories); !added) return added;
+  }
+  for (const BucketSources::Earlier& source : sources.partial) {
+    if (Status added = AddEarlier(source, /*covers=*/false, directories); !added) return added;
   }
   return {};
 }
@@ -425,7 +461,19 @@ Status RestoreSource::Open() {
   auto reader = BackupReader::Open(std::move(*directories), storage::FirstKeyOf(0));
   if (!reader) return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
-  return {};
+  if (unmerged_.names.empty()) return {};
+  Status compared = FindLeftBehind(*manifest_, *local_);
+  for (const size_t i : partial_) {
+    if (compared) compared = FindLeftBehind(*earlier_[i].backup.manifest, *earlier_[i].local);
+  }
+  return compared;
+}
+
+WallTime RestoreSource::OldestMoment() const {
+  if (!manifest_) return {};
+  WallTime oldest = std::min(manifest_->created_at, time_.Moment().value_or(WallTime::max()));
+  for (const Earlier& each : earlier_) oldest = std::min(oldest, each.backup.manifest->created_at);
+  return oldest;
 }
 
 ClusterAncestors RestoreSource::Ancestors() const {

@@ -8,13 +8,17 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "base/bucket_choice.h"
 #include "base/status.h"
 #include "ring/layout_history.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/backup_reader.h"
+#include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/copied_directories.h"
 #include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/backup/restore_flags.h"
@@ -67,6 +71,12 @@ class RestoreSource {
     std::unique_ptr<LocalBackup> local;
   };
   const std::vector<Earlier>& earlier() const { return earlier_; }
+  // By the id of a later backup than their source: the linearizable buckets of which it has newer
+  // keys. They are not merged, because that could split transactions.
+  const std::map<std::string, std::set<std::string>>& left_behind() const { return left_behind_; }
+  // No data is older than this. Copied directories do not tell, so they give the epoch.
+  WallTime OldestMoment() const;
+  uint64_t settings_version() const { return stored_.version; }
   // The chosen buckets that no backup covers, if the backup's notes tell.
   const std::vector<std::string>& uncovered() const { return uncovered_; }
   // What a cluster that is restored from it descends from. Empty for copied directories.
@@ -97,7 +107,13 @@ class RestoreSource {
       StoredSettings* settings);
   // Adds the directories of the earlier backups, and divides the buckets among all.
   Status AddEarlierBackups(std::vector<BackupReader::Directory>* directories);
-  Result<std::vector<BackupReader::Directory>> OpenEarlier(Earlier* earlier);
+  // `covers`: the backup covers its buckets, so the linearizable ones come from it too.
+  Status AddEarlier(const BucketSources::Earlier& source, bool covers,
+                    std::vector<BackupReader::Directory>* directories);
+  bool IsEventual(const std::string& bucket) const;
+  // Limits the directories to these buckets, as the notes list them.
+  void Restrict(const BucketChoice& buckets, std::span<BackupReader::Directory> directories) const;
+  Status FindLeftBehind(const BackupManifest& later, const LocalBackup& local);
   void SayEarlier(const FoundBackup& newest, const FoundBackup& earlier,
                   const std::vector<std::string>& buckets) const;
   Result<std::vector<BackupReader::Directory>> OpenPast();
@@ -118,6 +134,9 @@ class RestoreSource {
   std::map<std::string, std::string> newest_ids_;  // in the place, by cluster
   std::vector<Earlier> earlier_;
   std::vector<std::string> uncovered_;
+  BucketChoice unmerged_;        // the linearizable buckets that come from an earlier backup
+  std::vector<size_t> partial_;  // those of earlier_ that do not cover their buckets
+  std::map<std::string, std::set<std::string>> left_behind_;
   bool is_unprotected_ = false;
   StoredSettings stored_;
   std::optional<ring::LayoutHistory> layouts_;  // the newest that a node has stored

@@ -58,16 +58,17 @@ TEST(BackupNotes, SurviveTheirEncodingAndAreEmptyIfDamaged) {
     EXPECT_TRUE(BackupNotes::Decode(damaged) == BackupNotes());
 }
 
-TEST(ClusterLineage, ASuccessorReplacesAllItsAncestorsButNoStranger) {
+TEST(ClusterLineage, OnlyTheTargetReplacesItsAncestors) {
   BackupList list{
       .backups = {BackupOf("a", 1), BackupOf("b", 2, {.ancestors = {{"a", IdOfDay(1)}}}),
                   BackupOf("c", 3, {.ancestors = {{"a", IdOfDay(1)}, {"b", IdOfDay(2)}}})},
       .partials = {}};
-  EXPECT_THAT(ClusterLineage(list).CandidatesFor(""), ElementsAre("c"));
+  EXPECT_THAT(ClusterLineage(list).CandidatesFor(""), ElementsAre("a", "b", "c"));
+  EXPECT_THAT(ClusterLineage(list).CandidatesFor("c"), ElementsAre("c"));
   EXPECT_THAT(ClusterLineage(list).CandidatesFor("a"), ElementsAre("a"));
   EXPECT_THAT(ClusterLineage(list).RivalsOf("c", Day(3)), IsEmpty());
   list.backups.push_back(BackupOf("d", 4));
-  EXPECT_THAT(ClusterLineage(list).CandidatesFor("d"), ElementsAre("c", "d"));
+  EXPECT_THAT(ClusterLineage(list).CandidatesFor("c"), ElementsAre("c", "d"));
 }
 
 TEST(ClusterLineage, AnAncestorThatLivesOnIsARivalUntilItFallsSilent) {

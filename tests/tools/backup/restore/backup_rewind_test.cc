@@ -203,7 +203,7 @@ TEST(CoveredTimes, ChooseTheEarliestBackupOrTheNearestTime) {
   EXPECT_FALSE(NearestCoveredTime(backups, {.table = "carts"}, 100));
 }
 
-TEST(Thinning, KeepsTheLastBackupBeforeALossAndStopsAtAReadError) {
+TEST(Thinning, KeepsTheLastBackupBeforeALossAndOneThatCannotBeRead) {
   BackupList list;
   for (int second = 0; second < 4; ++second) {
     FoundBackup& backup = list.backups.emplace_back(BackupCovering(100, 200));
@@ -214,7 +214,8 @@ TEST(Thinning, KeepsTheLastBackupBeforeALossAndStopsAtAReadError) {
   EXPECT_THAT(PlanPrune(list, {}, {}).value().Report().kept,
               ::testing::ElementsAre(list.backups[1].path, list.backups[3].path));
   list.backups[0].manifest = Fail(Code::kIo, "stale file handle");
-  EXPECT_FALSE(PlanPrune(list, {}, {}).has_value());
+  EXPECT_THAT(PlanPrune(list, {}, {}).value().Report().removed,
+              ::testing::ElementsAre(list.backups[2].path));
 }
 
 TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {

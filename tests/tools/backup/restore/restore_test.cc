@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <deque>
+#include <random>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -349,6 +351,55 @@ TEST_F(LeasedRestoreTest, AfterCorruptionACollectionThatReadsAsDeletedMayLackDat
   restore.Take(PartOfLargeSet(1, "a", false));
   EXPECT_EQ(restore.tally().counts().deleted, 1u);
   EXPECT_TRUE(restore.tally().unfilled().contains("b"));
+}
+
+// A key is written and deleted by two nodes, backed up at some moment, and its tombstone may be
+// removed. Returns whether the restore brings back a value that a client has deleted.
+bool RevivesADeletedValue(uint64_t seed, bool knows_of_removals) {
+  std::mt19937_64 random(seed);
+  Record there;
+  Record saved;
+  std::set<std::string> deleted;
+  bool has_removed = false;
+  const uint64_t backup_step = random() % 6;
+  for (uint64_t step = 1; step <= 10; ++step) {
+    if (const uint64_t action = random() % 4; action < 2) {
+      there.Put(
+          {}, {.dot = {{1, 1 + action}, step}, .timestamp = {}, .value = std::to_string(step)}, {});
+    } else if (action == 2) {
+      for (const lattice::Sibling& sibling : there.siblings()) deleted.insert(sibling.value);
+      there.Delete(there.context());
+    } else if (there.IsTombstone()) {
+      there = {};
+      has_removed |= step > backup_step;
+    }
+    if (step == backup_step) saved = there;
+  }
+  if (saved.empty()) return false;
+  const auto serve = [&](const wire::ClientRequest& request, Restore::Done done) {
+    if (const auto* const write = std::get_if<wire::RestoreAction>(&request.action))
+      there.Join(storage::DecodeRecord(write->record).value());
+    wire::ClientReply reply;
+    reply.context = wire::EncodeContextToken(there.context(), request.bucket, request.key);
+    reply.result = storage::EncodeRecord(there);
+    done(std::move(reply));
+  };
+  Restore restore({.has_forgotten_deletes = has_removed && knows_of_removals}, serve,
+                  [](const std::string&, const Error& error) { ADD_FAILURE() << error.text; });
+  restore.Take(
+      {.key = storage::EncodeKey({.token = 1, .bucket = "b", .key = "k"}), .record = saved});
+  return std::ranges::any_of(there.siblings(), [&](const lattice::Sibling& sibling) {
+    return deleted.contains(sibling.value);
+  });
+}
+
+TEST(Restore, RevivesNoDeletedValueWhoseTombstoneIsGone) {
+  int detected = 0;
+  for (uint64_t seed = 1; seed <= 2000; ++seed) {
+    EXPECT_FALSE(RevivesADeletedValue(seed, /*knows_of_removals=*/true)) << seed;
+    detected += RevivesADeletedValue(seed, /*knows_of_removals=*/false) ? 1 : 0;
+  }
+  EXPECT_GT(detected, 0) << "the injected bug, a restore that ignores removals, goes unnoticed";
 }
 
 TEST(Restore, AfterCorruptionAnItemThatWasCreatedAgainMayLackData) {
