@@ -1,7 +1,7 @@
 // A directory of each format that there was must open for ever, and show what was written to it.
 // tests/storage/golden/format-N holds them; EDDY_WRITE_GOLDEN=DIR has the current one written to
 // DIR. Beside them, named after the commit, are those that whole nodes have left
-// (tests/cluster/operations/upgrade_test.py starts nodes on them).
+// (tests/cluster/upgrades/upgrade_test.py starts nodes on them).
 #include <cstdlib>
 #include <filesystem>
 #include <memory>

@@ -274,9 +274,11 @@ TEST_F(IdentityTest, FindsEveryFlippedBitInItsRows) {
          {Space::kMeta, LayoutsRowKey(), LayoutsRowValue("layouts")},
          {Space::kMeta, VotesRowKey(), VotesRowValue("votes")}});
   ASSERT_TRUE(CloseIdentity(&engine_, lattice::History{1}).has_value());
-  const auto rows = MetaRows();
-  ASSERT_EQ(rows.size(), 10u)
-      << "format, common-format, cluster, node, name, actor, clean, the witness, layouts and votes";
+  auto rows = MetaRows();
+  // Without this row, the node only builds the summaries again.
+  std::erase_if(rows, [](const auto& row) { return row.first == "summaries"; });
+  ASSERT_EQ(rows.size(), 9u)
+      << "format, cluster, node, name, actor, clean, the witness, layouts and votes";
   for (const auto& [key, value] : rows) {
     for (size_t bit = 0; bit < value.size() * 8; ++bit) {
       std::string rotten = value;

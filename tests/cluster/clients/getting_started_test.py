@@ -82,7 +82,8 @@ def start_cluster(test, nodes):
     settings = {name: str(value) for name, value in service["environment"].items() if not re.search("ANNOUNCE|NODE_NAME|SEEDS", name)}
     # Anti-entropy could repair the replica that the tour leaves to read repair.
     settings["EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS"] = "0"
-    cluster = test.enterContext(harness.Cluster(nodes, ("--enable-fault-injection",), start=False, environment=harness.USERS_DEFAULTS | settings))
+    environment = harness.USERS_DEFAULTS | settings
+    cluster = test.enterContext(harness.Cluster(nodes, ("--enable-fault-injection",), start=False, environment=environment))
     folder = pathlib.Path(cluster.folder)
     (folder / "node_modules").mkdir()
     (folder / "node_modules/eddy-client").symlink_to(ROOT / "client/javascript")

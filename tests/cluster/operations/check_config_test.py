@@ -32,7 +32,8 @@ class CheckConfigTest(unittest.TestCase):
         self.assertEqual(check(*flags, EDDY_LISTENERS_INSECURE="true"), (harness.OK, ""))
 
     def test_it_says_what_it_cannot_check_without_the_data_directory(self):
-        ended = subprocess.run((harness.EDDYD, "--check-config", "--listen", "0.0.0.0"), env=harness.daemon_environment(EDDY_BUCKET_carts_R="1"),
+        ended = subprocess.run((harness.EDDYD, "--check-config", "--listen", "0.0.0.0"),
+                               env=harness.daemon_environment(EDDY_BUCKET_carts_R="1"),
                                cwd=self.enterContext(tempfile.TemporaryDirectory()), capture_output=True, text=True, timeout=60)
         self.assertRegex(ended.stdout, "warning: .*without a login.*\nwarning: .*were edited.*\nthe configuration is good")
 

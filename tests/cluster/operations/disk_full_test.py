@@ -183,6 +183,22 @@ class DiskFullTest(unittest.TestCase):
             self.assertEqual(alone.ctl("del", "deleted").returncode, harness.OK)
             self.assertIsNone(alone.get("deleted"))
 
+    def test_a_node_whose_share_cannot_fit_does_not_join_by_itself_and_the_plan_warns(self):
+        with harness.Cluster(1, addresses=2) as cluster:
+            first = cluster.nodes[0]
+            with first.resp() as client:
+                for i in range(3 * DISK_MIB):
+                    client.ask("SET", "k%d" % i, os.urandom(1 << 20))
+            harness.wait_until(lambda: json.loads(first.ctl("status", "--json").stdout)["nodes"][0]["data_bytes"] > 5 * DISK_MIB << 19,
+                               "the size of the data")
+            small = cluster.add()
+            self.use_small_disk(small)
+            small.start()
+            harness.wait_until(lambda: "its disk has only" in small.log(), "the refusal")
+            self.assertEqual(first.ctl("cluster", "join", small.name).returncode, harness.OK)
+            planned = first.ctl("cluster", "plan")
+            self.assertIn(b"n2 receives about", planned.stdout + planned.stderr)
+
     def start_on_small_disks(self, cluster, reserve_percent):
         for node in cluster.nodes:
             node.environment = {"EDDY_STORAGE_DISK_RESERVE_PERCENT": str(reserve_percent)}

@@ -46,7 +46,8 @@ class DualStackTest(unittest.TestCase):
     def test_the_image_forms_a_cluster_of_both_families(self):
         hosts = {"n1": "[::1]", "n2": "127.0.0.1", "n3": "[::1]"}
         seeds = ",".join(f"{name}@{host}:{harness.reserve_port()}" for name, host in hosts.items())
-        addresses = [f"{host}:{self.start(name, '--seeds', seeds, '--listen', image_listen(), settings=INSECURE)}" for name, host in hosts.items()]
+        addresses = [f"{host}:{self.start(name, '--seeds', seeds, '--listen', image_listen(), settings=INSECURE)}"
+                     for name, host in hosts.items()]
         wait_until(lambda: ctl(addresses[0], "status").stdout.startswith(b"SAFE"), "the cluster", 60)
         self.assertEqual(ctl(addresses[1], "put", "key", "value", "-w", "3").returncode, OK)
 

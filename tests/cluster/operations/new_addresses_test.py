@@ -29,7 +29,7 @@ class NewAddressesTest(unittest.TestCase):
                 first.start()
                 third.start()
                 wait_until(lambda: first.is_ready() and third.is_ready(), "the copies to be ready")
-                wait_until(lambda: first.admin("status")["layout_version"] > 1, "the copies to store an address")
+                wait_until(lambda: max(first.admin("cluster.show")["versions"]) > 1, "the copies to store an address")
                 with first.resp() as client:
                     client.ask("EDDY.DEL", "default", "order")
                 self.assertNotIn(witness.address, listed_hosts(first))

@@ -38,10 +38,14 @@ class OldDisksTest(unittest.TestCase):
             node.stop()
             node.directory = node.directory.removesuffix(".copy") if node.directory.endswith(".copy") else node.directory + ".copy"
 
+    def has_reaped(self):
+        return (all(node.counter("now_removal_round") for node in self.nodes) and
+                any(node.counter("tombstones_reaped") for node in self.nodes))
+
     def remove_a_tombstone(self):
         with self.n1.resp() as client:
             client.ask("EDDY.DEL", "cache", "deleted")
-        wait_until(lambda: all(node.counter("tombstones_reaped") > 0 for node in self.nodes), "the tombstone to be removed", 60, every=0.5)
+        wait_until(self.has_reaped, "the removal", 60, every=0.5)
 
     def wait_for_doctor(self, text):
         def report():

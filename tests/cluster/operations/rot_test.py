@@ -141,6 +141,10 @@ class RotTest(unittest.TestCase):
         node.restart()
         harness.wait_until(lambda: node.counter("now_lost_buckets") > 0, "the mark", MEND_SECONDS)
 
+        with node.resp() as client:
+            client.ask("SELECT", 1)
+            self.assertRaisesRegex(harness.RespError, "lost to corruption", client.ask, "LLEN", "list")
+
         ended = node.ctl("backup", "restore", backups)
         self.assertEqual(ended.returncode, harness.PARTIAL, ended)
         self.assertRegex(ended.stderr.decode(), "May lack data of the backup: 'list'.*\n.*--overwrite.*\n.*accept-loss redis:1")

@@ -77,7 +77,8 @@ class StartStopTest(unittest.TestCase):
 
     def test_an_address_of_another_machine_is_refused(self):
         cluster, node = self.one_node()
-        ended = self.run_eddyd("--cluster", "test", "--host", "192.0.2.1", "--data-dir", node.directory + ".2")
+        ended = self.run_eddyd("--cluster", "test", "--host", "192.0.2.1", "--data-dir", node.directory + ".2",
+                               environment={"EDDY_LISTENERS_INSECURE": "true"})
         self.assertEqual(ended.returncode, harness.NO_DOOR, ended)
         self.assertIn("--host", ended.stderr)
         del cluster

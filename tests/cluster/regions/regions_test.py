@@ -410,10 +410,12 @@ class ChangesTest(RegionsCase):
         self.wait_for_verdict(self.us, "SAFE")
 
     def test_a_new_region_needs_a_choice_for_linearizable_data(self):
-        self.start(("eu",), harness.USERS_DEFAULTS | {"EDDY_BUCKET_DEFAULTS_N": "1", "EDDY_BUCKET_redis_N": "1", "EDDY_PARTITIONS": "16"}, "")
+        settings = {"EDDY_BUCKET_DEFAULTS_N": "1", "EDDY_BUCKET_redis_N": "1", "EDDY_PARTITIONS": "16"}
+        self.start(("eu",), harness.USERS_DEFAULTS | settings, "")
         self.ctl(self.eu, "bucket", "set", "~tables", "n=1", "--yes", "--wait")
         self.eu.dynamodb("CreateTable", {"TableName": "orders", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
-                                         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}], "BillingMode": "PAY_PER_REQUEST"})
+                                         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+                                         "BillingMode": "PAY_PER_REQUEST"})
         us = self.cluster.add()
         us.region = "us"
         us.start()

@@ -48,7 +48,7 @@ class DefaultsTest(unittest.TestCase):
     def test_an_unknown_host_name_needs_a_secret(self):
         self.start()
         admin = self.create_admin()
-        key = json.loads(self.node.ctl("user", "key", "add", "admin", "--json").stdout)["access_key_id"]
+        key = json.loads(self.node.ctl("user", "key", "add", "admin", "--json").stdout)["id"]
 
         def list_tables(access_key):
             return self.ask("/", {**FOREIGN, "X-Amz-Target": "DynamoDB_20120810.ListTables",
@@ -74,7 +74,7 @@ class DefaultsTest(unittest.TestCase):
         wait_until(lambda: 'eddy_stream_bytes{table="customer-table"}' in self.ask("/metrics")[1], "the stream's metrics")
         self.assertNotIn("customer", self.ask("/metrics", FOREIGN)[1])
         self.node.ctl("user", "set", "default", "off").check_returncode()
-        self.assertIn('eddy_bucket_requests_total{bucket="table:customer-table"', self.ask("/metrics", admin)[1])
+        self.assertIn('eddy_bucket_requests_total{bucket="table customer-table"', self.ask("/metrics", admin)[1])
         anonymous = self.ask("/metrics")[1]
         self.assertNotIn("customer", anonymous)
         self.assertRegex(anonymous, r'eddy_bucket_requests_total{bucket="other",outcome="ok"} [1-9]')
@@ -92,7 +92,8 @@ class DefaultsTest(unittest.TestCase):
         self.assertTrue((written / "rejected").exists())
         directory = pathlib.Path(self.node.directory)
         self.assertEqual(directory.stat().st_mode & 0o777, 0o750)
-        self.assertEqual([path.name for folder in (directory, written) for path in folder.rglob("*") if path.stat().st_mode & 0o077], ["ca.crt"])
+        shared = [path.name for folder in (directory, written) for path in folder.rglob("*") if path.stat().st_mode & 0o077]
+        self.assertEqual(shared, ["ca.crt"])
 
     def test_probes_and_metrics_are_answered_at_the_limit_of_connections(self):
         self.start(EDDY_LIMITS_CONNECTIONS_MAX="20")

@@ -24,7 +24,8 @@ class FirefoxPage:
     def __enter__(self):
         self.folder = tempfile.mkdtemp(prefix="eddy-firefox-")
         port = reserve_port()
-        lines = [f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in {**PREFERENCES, "marionette.port": port}.items()]
+        lines = [f"user_pref({json.dumps(name)}, {json.dumps(value)});\n"
+                 for name, value in {**PREFERENCES, "marionette.port": port}.items()]
         pathlib.Path(self.folder, "user.js").write_text("".join(lines))
         self.process = subprocess.Popen([find_firefox(), "--headless", "--marionette", "--no-remote", "--profile", self.folder],
                                         env=daemon_environment(HOME=self.folder), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

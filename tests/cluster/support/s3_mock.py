@@ -1,4 +1,5 @@
-"""A small S3 and STS server on loopback that checks signatures, lists three keys a page, and injects faults."""
+"""A small S3 and STS server on loopback that is as strict as Ceph and R2 about signatures and parts. It lists three keys a page,
+and injects faults."""
 
 import base64
 import calendar
@@ -62,6 +63,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.objects: dict[str, bytes] = {}
         self.modified: dict[str, float] = {}
         self.classes: dict[str, str] = {}  # the storage classes of archived objects
+        self.unreadable: set[str] = set()  # objects under a key that has been disabled
         self.default_class = "STANDARD"  # of the others
         self.is_versioned = False
         self.tokens = {TOKEN}  # the session tokens that have not expired
@@ -144,6 +146,8 @@ class S3Mock(http.server.ThreadingHTTPServer):
         objects = self.deleted | self.objects if request.query.get("versionId") == "last" else self.objects
         if request.key not in objects:
             return error(404, "NoSuchKey")
+        if request.key in self.unreadable:
+            return error(400, "KMS.DisabledException")
         if request.key in self.classes:
             return error(403, "InvalidObjectState")
         first, last = map(int, byte_range.removeprefix("bytes=").split("-"))
@@ -184,6 +188,8 @@ class S3Mock(http.server.ThreadingHTTPServer):
             return error(400, "InvalidPart")
         if any(len(part) < PART_BYTES_MIN for part in data[:-1]):
             return error(400, "EntityTooSmall")
+        if any(len(part) != len(data[0]) for part in data[:-1]) or len(data[-1]) > len(data[0]):
+            return error(400, "InvalidPart")
         self.store(request.key, b"".join(data))
         del self.uploads[upload_id]
         return document("CompleteMultipartUploadResult", "")
@@ -218,7 +224,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         # Only a bucket with Object Lock needs it.
         if request.method == "PUT" and self.headers.get("content-md5", None if self.server.lock_days else md5) != md5:
             return error(400, "InvalidRequest")
-        required = {"host"} | {name.lower() for name in self.headers if name.lower().startswith("x-amz-")}
+        required = {name.lower() for name in self.headers} - {"authorization"}
         canonical = "\n".join([
             request.method, quote(path, "/"), "&".join(f"{quote(name)}={quote(value)}" for name, value in sorted(request.query.items())),
             "".join(f"{name}:{self.headers[name]}\n" for name in sorted(signed)), ";".join(sorted(signed)), payload])

@@ -1,5 +1,5 @@
 """Makes clusters that were stopped while data was moving, one archive for each kind of change. It needs the programs of 0.6, which
-move the whole ring as 0.5 does while they hold an upgrade from it. tests/cluster/operations/stopped_moves_test.py opens them.
+move the whole ring as 0.5 does while they hold an upgrade from it. tests/cluster/upgrades/stopped_moves_test.py opens them.
 
     EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_moves.py DIRECTORY [NAME..]
 """
@@ -30,19 +30,23 @@ def versions(cluster):
     return cluster.nodes[0].admin("cluster.show")["versions"]
 
 
-def join(cluster, region=""):
+def join(cluster):
     node = cluster.add()
-    node.region = region
     node.restart()
 
 
 def join_second_region(cluster):
-    join(cluster, "us")
+    nodes = [cluster.add() for _ in range(3)]
+    for node in nodes:
+        node.region = "us"
+        node.start()
+    harness.wait_until(lambda: cluster.nodes[0].ctl("region", "add", "us", "--yes").returncode == harness.OK, "the new region")
+    for node in nodes:
+        node.wait_ready()
 
 
 def change_n(cluster):
-    for bucket in BUCKETS:
-        ctl(cluster.nodes[0], "bucket", "set", bucket, "n=4", "--yes")
+    ctl(cluster.nodes[0], "bucket", "defaults", "n=4", "--yes")
 
 
 def lose_nodes(cluster):

@@ -183,7 +183,7 @@ TEST_F(RocksRecoveryTest, ResumesOrAsksToBeReopenedIfTheLogFailsWhileAFlushIsQue
   const auto deadline = steady_clock::now() + kAtMost;
   while (Write() && !engine_->NeedsReopening()) {
     ASSERT_LT(steady_clock::now(), deadline);
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));  // poll
   }
   Open();
   EXPECT_FALSE(Write().has_value());

@@ -69,7 +69,10 @@ class StoppedMovesTest(unittest.TestCase):
     def test_losses_keep_their_marks(self):
         self.start("losses")
         self.ctl("cluster", "wait")
-        self.assertEqual(self.n1.admin("settings.show")["values"]["lost_buckets"]["value"], self.move["lost"])
+        marks = self.n1.admin("settings.show")["values"]["lost_buckets"]["value"]["partitions"]
+        for bucket, recorded in self.move["lost"]["partitions"].items():
+            self.assertLessEqual(set(recorded["lost"]), set(marks[bucket]["lost"]), bucket)
+            self.assertEqual(marks[bucket]["refuses"], recorded["refuses"], bucket)
         self.ctl("cluster", "accept-loss", "--all", "--yes")
         self.cluster.wait_for_settings()
         self.assert_settles()

@@ -360,6 +360,8 @@ class GuardedPageTest(unittest.TestCase):
                 page.run("window.beforeLogout = true; document.getElementById('login').click()")
                 page.wait("!window.beforeLogout", "the logout")
                 wait_until_refused("Login required")
+                # The address still has the search, which this user may run.
+                self.assertEqual(search(page, "default", "other"), [])
                 page.run("openLogin(); $('who-form').user.value = 'bob'; $('who-form').password.value = 'secret'")
                 page.run("document.querySelector('#who-form').requestSubmit()")
                 wait_until_refused("Permission denied")

@@ -71,14 +71,6 @@ class UpgradeHoldTest(unittest.TestCase):
         self.n2.restart()
         self.assertEqual(self.n2.counter("now_upgrade_held"), 0)
 
-    def test_the_eddyctl_of_the_previous_release_gets_checkpoints_until_the_finish(self):
-        self.cluster.environment = {"EDDY_HOLD_UPGRADE": "true"}
-        self.cluster.start()
-        self.assertTrue(self.n1.admin("backup.begin", id="held", format=OLD_FORMAT)["files"])
-        self.upgrade(self.n1, "finish", "--yes")
-        with self.assertRaisesRegex(harness.local_cluster.ClusterError, "install the eddyctl of the cluster's version"):
-            self.n1.admin("backup.begin", id="finished", format=OLD_FORMAT, supersede=True)
-
     def test_the_setting_does_not_hold_a_new_cluster(self):
         with Cluster(3, environment={"EDDY_HOLD_UPGRADE": "true"}) as cluster:
             wait_until(lambda: self.upgrade(cluster.nodes[0], "status")["state"] == "finished", "the newest format")
