@@ -1063,26 +1063,6 @@ paths:
             application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
 
-  /admin/v1/backup.pause:
-    post:
-      operationId: backupPause
-      tags: [admin]
-      summary: "Makes new transactions and scripts wait for up to `ms`, and counts those that run."
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              properties:
-                "ms": {type: integer, format: int64}
-      responses:
-        "200":
-          description: The result.
-          content:
-            application/json: {schema: {type: object}}
-        default: {$ref: "#/components/responses/Error"}
-
   /admin/v1/backup.record:
     post:
       operationId: backupRecord
@@ -1140,6 +1120,29 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/BucketsPageResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/buckets.plan:
+    post:
+      operationId: bucketsPlan
+      tags: [admin]
+      summary: "Lists a bucket's properties, and previews a change of them."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "bucket": {}
+                "properties": {}
+                "vacant": {}
+                "counts": {}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/buckets.rules:
     post:
       operationId: bucketsRules
@@ -1174,6 +1177,7 @@ paths:
               properties:
                 "buckets_base64": {type: array, items: {type: string, format: byte}}
                 "cursor": {type: string, format: byte}
+                "node": {type: string}
       responses:
         "200":
           description: The result.
@@ -1398,6 +1402,18 @@ paths:
           description: The result.
           content:
             application/json: {schema: {$ref: "#/components/schemas/ClusterPlanResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.preview:
+    get:
+      operationId: clusterPreview
+      tags: [admin]
+      summary: "Previews the staged membership changes, with sizes and the members' warnings."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
 
   /admin/v1/cluster.recovery:
