@@ -46,7 +46,7 @@ std::string ReadSeedReport(std::FILE* file, int status, HuntResult* result) {
   if (WIFSIGNALED(status))
     return fmt::format("the run has crashed: {}", strsignal(WTERMSIG(status)));
   if (status != 0) return fmt::format("the run has ended with exit code {}", WEXITSTATUS(status));
-  std::rewind(file);
+  if (std::fseek(file, 0, SEEK_SET) != 0) return "its report cannot be read";
   const nlohmann::json json = nlohmann::json::parse(file);
   for (const auto& [name, value] : json.at("counters").items())
     result->counters[name] += value.get<uint64_t>();

@@ -129,6 +129,7 @@ void ExamineDifferences(Diagnosis* diagnosis, const ReportedConfig& reported) {
   struct Differences {
     std::vector<std::string> texts;
     bool moves_replicas = false;
+    bool has_bucket = false;
   };
   std::map<std::set<NodeNames>, Differences> by_division;
   for (const auto& [setting, values] : reported.settings) {
@@ -148,6 +149,7 @@ void ExamineDifferences(Diagnosis* diagnosis, const ReportedConfig& reported) {
     Differences& differences = by_division[division];
     const bool is_n = setting.starts_with("bucket") && setting.ends_with(".n");
     differences.moves_replicas |= is_n;
+    differences.has_bucket |= setting.starts_with("bucket");
     differences.texts.insert(is_n ? differences.texts.begin() : differences.texts.end(),
                              fmt::format("{} is {}", setting, fmt::join(parts, ", ")));
   }
@@ -156,6 +158,11 @@ void ExamineDifferences(Diagnosis* diagnosis, const ReportedConfig& reported) {
       diagnosis->Problem(SaySomeSettings(differences.texts),
                          {"n decides which nodes are replicas of a key: give the whole cluster one "
                           "value, as '{}' describes",
+                          Command("eddyctl help bucket")});
+    } else if (differences.has_bucket) {
+      diagnosis->Warning(SaySomeSettings(differences.texts),
+                         {"give the whole cluster one value for each bucket property, as '{}' "
+                          "describes, and set the same other values on all nodes",
                           Command("eddyctl help bucket")});
     } else {
       diagnosis->Warning(SaySomeSettings(differences.texts),

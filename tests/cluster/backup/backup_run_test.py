@@ -102,6 +102,10 @@ class ServiceTest(RunCase):
         done(node.ctl("compact"))
         with open(max(glob.glob(self.backup(node, "create")["path"] + "/n1/*.sst"), key=os.path.getsize), "r+b") as table:
             table.write(b"damage")
+        self.backup(node, "verify", code=harness.UNHEALTHY)
+        self.assertIn("is damaged", str(backup_findings(node)))
+        # As after a verification that could not write its marks.
+        shutil.rmtree(os.path.join(self.place, "marks", "damaged"))
         service = self.serve(node)
         service.wait_for("damaged", since=0)
         service.wait_for("verified", since=0)

@@ -51,6 +51,20 @@ class CompleteResultsTest(unittest.TestCase):
         self.assertEqual(self.restore("--over-deletes")["still_lost"], [])
         self.assertEqual(self.exported("--bucket", "cache"), ["deleted", "kept"])
 
+    def test_no_restore_but_an_overwrite_brings_back_removed_elements(self):
+        self.start(1)
+        self.ctl("bucket", "create", "redis:3", "consistency=eventual", "bytes_max=64MiB")
+        members = [f"member{number}" for number in range(500)]
+        with self.n1.resp() as client:
+            client.ask("SELECT", 3)
+            client.ask("SADD", "set", *members)
+            self.ctl("backup", "create", self.backups)
+            client.ask("SREM", "set", *members[10:])
+            wait_until(lambda: self.n1.counter("tombstones_reaped") > 0, "the removal", 60, every=0.5)
+            for flags, size in (((), 10), (("--over-deletes",), 10), (("--overwrite", "--yes"), 500)):
+                self.restore(*flags)
+                self.assertEqual(client.ask("SCARD", "set"), size, flags)
+
     def test_a_newer_partial_backup_adds_eventual_keys_and_reports_linearizable_ones(self):
         _, n2, n3 = self.start(3)
         self.ctl("bucket", "create", "ledger", "consistency=linearizable")

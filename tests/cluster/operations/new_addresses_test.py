@@ -1,5 +1,6 @@
 """Directories that start on new addresses: a whole cluster moves, and a copy of one leaves the original alone."""
 
+import json
 import os
 import shutil
 import unittest
@@ -9,7 +10,7 @@ from harness import wait_until
 
 
 def listed_hosts(node):
-    return {member["host"] for member in node.admin("status")["members"]}
+    return {member["host"] for member in json.loads(node.ctl("members", "--json").stdout)}
 
 
 class NewAddressesTest(unittest.TestCase):

@@ -76,6 +76,18 @@ class OldDisksTest(unittest.TestCase):
         self.n3.restart()
         self.n3.assert_holds(VALUES, "R", "3")
 
+    def test_a_backup_leaves_out_a_node_that_is_behind(self):
+        self.take_snapshots([self.n3])
+        self.remove_a_tombstone()
+        self.switch_disks([self.n3])
+        self.n3.start()
+        self.wait_for_doctor("n3 serves nothing")
+        backups = self.cluster.folder + "/backups"
+        self.assertIn(b"n3: it has missed a removal", self.n1.ctl("backup", "create", backups).stderr)
+        ended = self.n1.ctl("backup", "restore", backups, "--bucket", "cache", "--exact", "--yes")
+        self.assertEqual(ended.returncode, harness.OK, ended)
+        self.assertIsNone(self.n1.get("deleted", "--bucket", "cache"))
+
     def test_replacing_two_nodes_that_are_behind_is_a_loss(self):
         self.n1.put_new(VALUES, "W", "3")
         self.take_snapshots([self.n1, self.n2])

@@ -124,6 +124,8 @@ Status BackupCreation::ChooseMembers(const wire::NodeStatus& status) {
       why = view.status.error().text;
     } else if (view.status->node != view.member.id) {
       why = view.status->reason;
+    } else if (insight::CounterOf(view, "now_missed_removal") > 0U) {
+      why = "it has missed a removal of tombstones, so its data could bring deleted keys back";
     } else if (insight::IsOutOfSpace(view)) {
       why =
           "its disk is nearly full, and a backup would keep deleted files there: free some disk "

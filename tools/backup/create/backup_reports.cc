@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/session.h"
 

@@ -84,9 +84,8 @@ KeyWorkPointer Restore::Begin(const std::string& key) {
   work->refuses_clients =
       work->rules.is_item || IsRefusedAsLost(options_.lost, work->bucket, work->client_key);
   // A copy or a table that is created anew has another bucket, in which nothing was deleted.
-  work->may_be_deleted = options_.has_forgotten_deletes && !options_.over_deletes &&
-                         !options_.overwrite && work->bucket == named.bucket &&
-                         !HasLostAllReplicas(options_.lost, *work);
+  work->may_be_deleted = options_.has_forgotten_deletes && !options_.overwrite &&
+                         work->bucket == named.bucket && !HasLostAllReplicas(options_.lost, *work);
   tally_.NoteBegun(*work);
   return work;
 }
@@ -102,8 +101,8 @@ void Restore::Take(BackupRecord record) {
     // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
     // A linearizable key could be another one by now.
     if (is_chunk)
-      work->chunks = work->rules.linearizable || work->may_be_deleted || options_.dry_run ||
-                             options_.is_copy || options_.exact
+      work->chunks = work->rules.linearizable || (work->may_be_deleted && !options_.over_deletes) ||
+                             options_.dry_run || options_.is_copy || options_.exact
                          ? ChunkDecision::kSkipped
                          : ChunkDecision::kSent;
   }

@@ -48,7 +48,7 @@ bool RestoreComparer::MayUndoDelete(const KeyWork& work,
                                     const lattice::CausalContext& there) const {
   // A key that was deleted and written again is no earlier state of the backup's value.
   const bool is_earlier = !there.empty() && work.record.context().Covers(there);
-  return work.may_be_deleted && !work.has_expired_since && !is_earlier &&
+  return work.may_be_deleted && !options_.over_deletes && !work.has_expired_since && !is_earlier &&
          !HasSeenValueOf(there, work.record) && !IsRestoreUnfinished(there);
 }
 
@@ -58,7 +58,14 @@ void RestoreComparer::LeaveOut(const KeyWorkPointer& work, KeyOutcome outcome) {
 }
 
 bool RestoreComparer::MayClear(const KeyWork& work) const {
-  return options_.overwrite && (options_.exact || !work.refuses_clients);
+  return options_.overwrite &&
+         (options_.exact || !work.refuses_clients || (!work.rules.is_item && IsCorrupt(work)));
+}
+
+bool RestoreComparer::IsCorrupt(const KeyWork& work) const {
+  const ring::BucketLoss* const loss =
+      ring::FindLoss(options_.lost.losses, MarkedBucketOf(work.bucket));
+  return loss != nullptr && loss->is_corruption;
 }
 
 void RestoreComparer::Remove(const KeyWorkPointer& work) {
@@ -127,7 +134,8 @@ void RestoreComparer::Look(const KeyWorkPointer& work) {
           (code == Code::kDenied || code == Code::kUnsupported || code == Code::kInvalidArgument);
       if (!is_unreadable || options_.overwrite || work->shift)
         return writer_.Refuse(work, found.error());
-      if (work->may_be_deleted && !work->is_tombstone) return writer_.Refuse(work, found.error());
+      if (work->may_be_deleted && !options_.over_deletes && !work->is_tombstone)
+        return writer_.Refuse(work, found.error());
       if (options_.imported_tables.contains(work->bucket)) {
         if (work->is_tombstone) return writer_.Skip(work, std::nullopt);
         work->outcome = KeyOutcome::kUnchecked;
@@ -240,10 +248,13 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
                                      const lattice::CausalContext& there) {
   if (NeedsNewDots(*work) && UndeleteOf(work->record, there) == 0)
     return writer_.Skip(work, KeyOutcome::kNewer);
-  // The tombstones of its chunks may be gone, which its own record does not show.
-  if (work->may_be_deleted && !IsRestoreUnfinished(there) &&
+  // The tombstones of its chunks may be gone, which its own record does not show. Undoing deletes
+  // brings no elements back either, unless the collection may have gaps.
+  const bool is_refilled = options_.over_deletes && (work->may_lack_data || options_.continues);
+  if (work->may_be_deleted && !is_refilled && !IsRestoreUnfinished(there) &&
       (work->large || MayUndoDelete(*work, there))) {
-    return LeaveOut(work, KeyOutcome::kNewer);
+    return options_.over_deletes ? writer_.Skip(work, KeyOutcome::kNewer)
+                                 : LeaveOut(work, KeyOutcome::kNewer);
   }
   const KeyOutcome outcome =
       HasSeenAllOf(there, work->record) ? KeyOutcome::kNewer : KeyOutcome::kRestored;
@@ -279,10 +290,7 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
 // Completes a key that holds a part or an earlier state of the backup's value.
 void RestoreComparer::CompareLinearizable(const KeyWorkPointer& work,
                                           const lattice::CausalContext& there) {
-  // After corruption, the cluster's value is not an earlier state, but a later one with gaps.
-  const ring::BucketLoss* const loss =
-      ring::FindLoss(options_.lost.losses, MarkedBucketOf(work->bucket));
-  const bool is_lost = work->refuses_clients && (loss == nullptr || !loss->is_corruption);
+  const bool is_lost = work->refuses_clients && !IsCorrupt(*work);
   // Only a large collection without a log shows every removal in its context.
   const bool may_complete =
       work->large && types::ChunkLevels(there) > 0 && !options_.buckets_now.HasLog(work->bucket);

@@ -27,6 +27,8 @@ class RestoreComparer {
   // Whether to leave out a value that differs from `there`, because it could undo a delete.
   bool MayUndoDelete(const KeyWork& work, const lattice::CausalContext& there) const;
   void LeaveOut(const KeyWorkPointer& work, KeyOutcome outcome);
+  // Its value is then no earlier state of the backup's, but may be a later one with gaps.
+  bool IsCorrupt(const KeyWork& work) const;
   bool MayClear(const KeyWork& work) const;
   // For RestoreOptions::imported_tables. An empty item is an absent one.
   void CompareItem(const KeyWorkPointer& work, lattice::Record there);

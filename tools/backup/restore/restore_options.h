@@ -46,6 +46,7 @@ struct RestoreOptions {
   // not seen may then have been deleted, so it returns only where all replicas were lost.
   bool has_forgotten_deletes = false;
   bool has_had_loss = false;  // since the backup, even if its mark is gone
+  bool continues = false;     // an earlier run may have left a collection half written
   bool over_deletes = false;
   // Replaces every value that differs from the backup's. A large collection is deleted before its
   // chunks are known, unless it is among the `equal_collections` that a dry run has found.

@@ -56,6 +56,7 @@ RestorePass::RestorePass(const Output& output, const RestoreFlags& flags, const 
 
 RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) && {
   options.lost = plan_.lost();
+  options.continues = plan_.continues();
   options.has_had_loss = plan_.has_had_loss();
   options.buckets_then = plan_.buckets_then();
   options.name_of = [this](const std::string& key) { return NameOf(key); };

@@ -54,6 +54,7 @@ class RestorePlan {
   const insight::Restores& replaced() const { return replaced_; }
   // Whether the backup was made of this very cluster.
   bool is_origin() const { return is_origin_; }
+  bool continues() const { return continues_; }
   bool has_had_loss() const { return cluster_.HasHadLossSince(source_.settings_version()); }
   // Whether a restore had locked some of the chosen data at the backup's moment.
   bool is_half_restored() const { return is_half_restored_; }

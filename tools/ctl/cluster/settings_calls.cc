@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "server/insight/verdict/health.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"
@@ -129,6 +130,13 @@ Status WaitForSettings(const GlobalOptions& global, uint64_t version, bool locks
       return settings ? settings->value("version", uint64_t{0}) >= version : IsRefusal(settings);
     });
     if (all) return {};
+    // Such a member serves nothing, and accepts no settings from the others.
+    const auto statuses = AskStatusOfAll(global, addresses);
+    for (size_t i = statuses.size(); i-- > 0;) {
+      if (insight::CounterOf({.member = {}, .status = statuses[i]}, "now_missed_removal") > 0U)
+        addresses.erase(addresses.begin() + static_cast<std::ptrdiff_t>(i));
+    }
+    if (addresses.empty()) break;
   }
   return Fail(Code::kUnavailable,
               "a member has not applied the new settings yet: check 'eddyctl doctor', then run "

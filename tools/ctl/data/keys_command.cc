@@ -59,6 +59,8 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
                                         ++shown;
                                       });
   if (Interrupted()) return ExitCode::kInterrupted;
+  if (pass.error && pass.error->code == Code::kDenied && shown == 0)
+    return output.Fail(*pass.error);
   if (pass.error && !enough()) return output.Fail(*pass.error, ExitCode::kPartial);
   if (shown == 0 && output.err_is_terminal()) output.Note("no such key");
   return ExitCode::kOk;
