@@ -1,7 +1,7 @@
 """Directories that start on new addresses: a whole cluster moves, and a copy of one leaves the original alone."""
 
-import json
 import os
+import re
 import shutil
 import unittest
 
@@ -10,7 +10,7 @@ from harness import wait_until
 
 
 def listed_hosts(node):
-    return {member["host"] for member in json.loads(node.ctl("members", "--json").stdout)}
+    return re.findall(r"127(?:\.\d+){3}", node.ctl("members").stdout.decode())
 
 
 class NewAddressesTest(unittest.TestCase):
@@ -33,6 +33,7 @@ class NewAddressesTest(unittest.TestCase):
                 wait_until(lambda: max(first.admin("cluster.show")["versions"]) > 1, "the copies to store an address")
                 with first.resp() as client:
                     client.ask("EDDY.DEL", "default", "order")
+                self.assertIn(third.address, listed_hosts(first))
                 self.assertNotIn(witness.address, listed_hosts(first))
                 first.stop()
                 third.stop()
