@@ -14,6 +14,8 @@
 namespace eddy::client {
 
 Status Dialer::Resolve(const Address& address) {
+  // A node that has started on a new address lists no host for the members that it has not met.
+  if (address.host.empty()) return Fail(Code::kUnavailable, "its address is not known");
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV;

@@ -10,7 +10,7 @@ from harness import wait_until
 
 
 def listed_hosts(node):
-    return re.findall(r"127(?:\.\d+){3}", node.ctl("members").stdout.decode())
+    return re.findall(r"127(?:\.\d+){3}", node.ctl("status").stdout.decode())
 
 
 class NewAddressesTest(unittest.TestCase):
