@@ -327,6 +327,18 @@ class FullReplicasTest(unittest.TestCase):
         self.client = self.enterContext(self.cluster.nodes[0].resp())
         return self.cluster.nodes
 
+    def test_a_node_remembers_over_a_restart_that_it_has_refused_writes(self):
+        n1, n2, n3 = self.start()
+        fill(n3)
+        n2.stop()
+        n3.stop()
+        n3.restart()
+        self.assertEqual((n3.counter("now_out_of_room"), n3.counter("now_unverified_after_full_disk")), (0, 1))
+        n2.restart()
+        self.assertEqual(n1.ctl("repair", "--all", "--wait").returncode, harness.OK)
+        harness.wait_until(lambda: not os.path.exists(os.path.join(n3.directory, "WAS-FULL")), "the verification")
+        self.assertEqual(n3.counter("now_unverified_after_full_disk"), 0)
+
     def test_a_write_that_only_one_replica_can_store_leaves_its_key_readable(self):
         n1, n2, n3 = self.start()
         self.client.ask("MSET", "{k}text", "old", "{k}other", "old")

@@ -160,6 +160,25 @@ class RotTest(unittest.TestCase):
             self.assertEqual(cluster.nodes[0].ctl("bucket", "create", "single", "n=1").returncode, harness.OK)
             self.assert_reports_loss(cluster.nodes[0], "single", "those of bucket 'single'")
 
+    def test_a_single_node_refuses_linearizable_keys_after_losing_a_part_of_its_log(self):
+        (node,) = self.enterContext(harness.Cluster(1)).nodes
+        self.assertEqual(node.ctl("bucket", "create", "bank", "consistency=linearizable").returncode, harness.OK)
+        with node.resp() as client:
+            for i in range(100):
+                client.ask("EDDY.PUT", "bank", "k%d" % i, "x" * 2000)
+        node.kill()
+        log = max(glob.glob(os.path.join(node.directory, "*.log")), key=size_without_padding)
+        lose(log, size_without_padding(log) // 2)
+        node.restart()
+        with node.resp() as client:
+            for i in range(100):
+                self.assertRaises(harness.RespError, client.ask, "EDDY.GET", "bank", "k%d" % i)
+        harness.wait_until(lambda: node.counter("now_lost_buckets") > 0, "the mark", MEND_SECONDS)
+        self.assertIn(b"lost to corruption", node.ctl("get", "k99", "--bucket", "bank").stderr)
+        self.assertEqual(node.ctl("cluster", "accept-loss", "--all", "--yes").returncode, harness.OK)
+        harness.wait_until(lambda: self.mended(node), "the end of the damage", MEND_SECONDS)
+        self.assertEqual(node.get("k0", "--bucket", "bank"), "x" * 2000)
+
     def test_a_rotten_log_is_noticed_and_the_node_answers_for_nothing_until_it_is_filled(self):
         with harness.Cluster(3) as cluster:
             self.fill(cluster)
