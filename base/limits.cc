@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/rows/row_key.h"
+
 namespace eddy {
 
 Status CheckKey(std::string_view bucket, std::string_view key) {
@@ -17,6 +19,9 @@ Status CheckKey(std::string_view bucket, std::string_view key) {
   if (key.size() > kKeyBytesMax) {
     return Fail(Code::kTooLarge, fmt::format("the key has {} bytes; at most {} are allowed",
                                              key.size(), kKeyBytesMax));
+  }
+  if (IsRowKey(key) && is_redis_database) [[unlikely]] {
+    return Fail(Code::kInvalidArgument, "a Redis database has no rows; use another bucket");
   }
   return {};
 }

@@ -43,7 +43,7 @@ eddy_library(eddy_node
           features/leaders/full_replicas.cc features/leaders/recent_moves.cc features/leaders/resender.cc
           features/leaders/rollback_op.cc features/leaders/write_lanes.cc features/leaders/write_router.cc
           features/listing/chunk_page.cc features/listing/dropped_rows.cc features/listing/item_list.cc features/listing/key_count.cc
-          features/listing/key_list.cc features/listing/range_page.cc
+          features/listing/key_list.cc features/listing/range_page.cc features/listing/row_list.cc routing/row_rules.cc
           features/log/append_op.cc features/log/clearing_sweeps.cc features/log/cold_read.cc features/log/connection_order.cc
           features/log/database_log.cc features/log/database_logs.cc features/log/hot_collections.cc features/log/listings.cc
           features/log/log_entry.cc features/log/log_expiry.cc features/log/log_path.cc features/log/log_writer.cc

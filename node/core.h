@@ -155,6 +155,7 @@ class Node::Core final : public Router {
   std::array<TableSize, kTables> Tables() const;
   NodeId id() const { return peers.IdOf(kSelf); }
   const NodeOptions& options() const { return options_; }
+  uint32_t common_format() const { return view_.common_format; }
 
  private:
   // Not inlined, because every turn would pay for its stack frame.

@@ -459,7 +459,7 @@ bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) 
 }
 
 bool Node::KeepsMetadata(std::string_view bucket) const {
-  return core_->buckets.Find(bucket).metadata;
+  return core_->buckets.Find(bucket).KeepsMetadata(core_->common_format());
 }
 
 bool Node::RunsInSeveralRegions(std::string_view bucket) const {

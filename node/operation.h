@@ -233,6 +233,8 @@ struct Coordination {
   bool logged = false;
   bool is_cache = false;  // a replica with a full disk evicts to store its writes
   bool shows_metadata = false;
+  bool ignores_metadata = false;  // as in storage::PutVerb
+  bool is_blind = false;          // of an edit, as in types::EditTerms
   // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
   // record that has left the log, so the read need not include this replica.
   bool any_majority_suffices = false;

@@ -12,13 +12,16 @@
 #include "base/text/words.h"
 #include "node/features/listing/item_list.h"
 #include "node/features/listing/key_list.h"
+#include "node/features/listing/row_list.h"
 #include "node/features/log/database_logs.h"
 #include "node/routing/lost_data.h"
+#include "node/routing/row_rules.h"
 #include "ring/token.h"
 #include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
 #include "wire/conditional_put.h"
+#include "wire/rows/row_page.h"
 
 namespace eddy::node {
 
@@ -51,7 +54,8 @@ bool WritesMetadata(const wire::ClientRequest& request) {
 
 Status CheckMetadataIsKept(const Services& node, const wire::ClientRequest& request) {
   const bool restores = std::holds_alternative<wire::RestoreAction>(request.action);
-  if (restores || node.buckets.Find(request.bucket).metadata) return {};
+  if (restores || node.buckets.Find(request.bucket).KeepsMetadata(node.view.common_format))
+    return {};
   return Fail(Code::kInvalidArgument,
               fmt::format("nothing written: bucket {} keeps no metadata; give it the property "
                           "metadata=true with 'eddyctl bucket set'",
@@ -100,6 +104,9 @@ void RequestRouter::Route(OpContext& context, Origin* origin, wire::ClientReques
     background_.caches().NoteUse(context, request, token, place->placement, bucket);
   }
 
+  if (std::holds_alternative<wire::RangeAction>(request.action)) [[unlikely]] {
+    return ListRows(context, *origin, request, *place, deadline);
+  }
   RecentWrite* const known = request.IsWrite() ? context.recent.Find(request.id) : nullptr;
   PlacedRequest placed{
       .origin = *origin,
@@ -139,7 +146,11 @@ Status RequestRouter::Check(const Origin& origin, const wire::ClientRequest& req
   if (WritesMetadata(request) && !origin.forwarder()) [[unlikely]] {
     if (auto ok = CheckMetadataIsKept(node_, request); !ok) return ok;
   }
-  if (!IsOrderedBucket(request.bucket)) return {};
+  if (!IsOrderedBucket(request.bucket)) {
+    if (!UsesRows(request) || !origin.Is<ToClient>()) return {};
+    return CheckUseOfRows(node_.buckets.Find(request.bucket), node_.view.common_format, request,
+                          UseOfRows::kAtNode);
+  }
   if (auto ok = node_.buckets.CheckTable(request.bucket); !ok) return ok;
   return CheckRestoreOfItem(node_.buckets, request);
 }
@@ -167,6 +178,30 @@ void RequestRouter::RouteListing(OpContext& context, const Origin& origin,
   is_page ? List(context, origin, std::move(request)) : Answer(context, origin, {});
 }
 
+void RequestRouter::ListRows(OpContext& context, const Origin& origin,
+                             const wire::ClientRequest& request, const Topology::Placed& placed,
+                             MonotonicTime deadline) {
+  if (std::get<wire::RangeAction>(request.action).range.empty()) {
+    return Answer(context, origin, {.result = wire::RowPage().Encode()});
+  }
+  const BucketProperties& bucket = node_.buckets.Find(request.bucket);
+  const uint64_t op = node_.operations.NextId();
+  auto& page = node_.operations.Make<RangePage>(
+      Coordination{.op = op,
+                   .origin = origin,
+                   .bucket = request.bucket,
+                   .quorum = placed.quorum,
+                   .conflict = bucket.conflict,
+                   .deadline = deadline,
+                   .placement = placed.placement,
+                   .epoch = node_.topology.epoch(),
+                   .one_order = bucket.votes_on_keys(),
+                   .shows_metadata = bucket.metadata != false,
+                   .ignores_metadata = !bucket.metadata.has_value()},
+      RangeOfRows(request), bucket.replicas(), node_.topology.layout().partition_bits());
+  node_.operations.Settle(op, page, page.Begin(context));
+}
+
 void RequestRouter::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
   auto& list = std::get<wire::ListAction>(request.action);
   const Duration wait = std::max<Duration>(request.deadline, node_.options.deadline_default);
@@ -178,7 +213,7 @@ void RequestRouter::List(OpContext& context, const Origin& origin, wire::ClientR
   const BucketProperties& bucket = node_.buckets.Find(request.bucket);
   const unsigned partition_bits = node_.topology.layout().partition_bits();
   RangePage::Range range = list.end.empty()
-                               ? RangeOfKeys(list, partition_bits)
+                               ? RangeOfKeys(request.bucket, list, partition_bits)
                                : RangeOfItems(request.bucket, std::move(list), node_.options);
   auto placed = node_.topology.Place({storage::TokenOfKey(range.from)}, bucket, request.quorum);
   if (placed && node_.operations.full()) placed = std::unexpected(TooManyOperations());

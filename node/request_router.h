@@ -49,6 +49,8 @@ class RequestRouter {
   [[gnu::always_inline]] inline Status CheckCapacity(OpContext& context,
                                                      const BucketProperties& bucket,
                                                      const wire::ClientRequest& request) const;
+  void ListRows(OpContext& context, const Origin& origin, const wire::ClientRequest& request,
+                const Topology::Placed& placed, MonotonicTime deadline);
   void RouteListing(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
 
   const Services node_;

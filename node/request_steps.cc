@@ -11,6 +11,7 @@
 #include "node/routing/parked_requests.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "wire/bodies/shared_request_id.h"
 #include "wire/restore_request.h"
 
 namespace eddy::node {
@@ -115,10 +116,15 @@ Coordination RequestSteps::CoordinationOf(const OpContext& context, PlacedReques
       .logged = bucket.log,
       .is_cache = bucket.is_cache(),
       // A restore compares what is stored with the backup, whatever the bucket shows.
-      .shows_metadata = bucket.metadata || request.restore_run != 0,
+      .shows_metadata = bucket.metadata != false || request.restore_run != 0,
+      .ignores_metadata = !bucket.metadata.has_value(),
       .done_below = request.done_below,
   };
-  if (request.sent_ago > Duration{}) {
+  const bool is_retry = request.sent_ago > Duration{};
+  if (coordination.one_order && wire::IsShared(request.id) &&
+      request.sent_ago <= wire::kSharedRetryAgeMax) {
+    coordination.origin.command = {request.id, request.done_below, is_retry};
+  } else if (is_retry) {
     coordination.repeats_since = context.now.monotonic - request.sent_ago;
   }
   return coordination;

@@ -8,6 +8,7 @@
 #include "base/database_properties.h"
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 
 namespace eddy::ring {
 
@@ -93,6 +94,8 @@ Token TokenOf(std::string_view bucket, std::string_view key) {
     return Token{hash >> (64 - kSlotBits) << (64 - kSlotBits) | share |
                  ((hash ^ (share >> 32)) & UINT32_MAX)};
   }
+  if (IsRowKey(key)) [[unlikely]]
+    key = OwnerOfKey(key);
   const uint64_t slot = SlotOf(bucket.starts_with(kTogetherPrefix) ? bucket : key);
   return Token{slot << (64 - kSlotBits) | HashOfPair(bucket, key) >> kSlotBits};
 }

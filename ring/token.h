@@ -32,6 +32,7 @@ std::vector<uint16_t> ColocatedSlots();
 
 // slot << 50 | XXH3(length-prefixed bucket and key) >> 14. Allocates only for keys beyond some 500
 // bytes. All items of a table that share a partition key have one token (base/ordered_bucket.h).
+// A row has the token of its key (base/rows/row_key.h).
 Token TokenOf(std::string_view bucket, std::string_view key);
 
 constexpr uint16_t SlotOf(Token token) {

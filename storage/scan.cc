@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "storage/features/chunk_summaries.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
 #include "storage/records/key.h"
+#include "storage/records/lifetime.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_sketch.h"
 
@@ -49,7 +51,11 @@ size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::str
     row.record = std::unexpected(named.error());
     return 0;
   }
-  if (scan.skips_tombstones && !IsVoted(record) && SiblingsIn(record) == 0) {
+  const bool is_dead =
+      scan.skips_dead_at ? !IsVoted(record) && LifetimeOf(record, /*is_chunk=*/false).garbage_at <=
+                                                   *scan.skips_dead_at
+                         : scan.skips_tombstones && !IsVoted(record) && SiblingsIn(record) == 0;
+  if (is_dead) {
     page->rows.pop_back();
     return 0;
   }
@@ -61,6 +67,24 @@ size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::str
   return key.size() + row.bytes;
 }
 
+bool IsWantedByScan(const ScanVerb& scan, std::string_view key) {
+  if (BucketIn(key) != scan.bucket || (scan.skips_rows && IsRowRecord(key))) return false;
+  if (scan.prefix.empty()) return true;
+  const auto named = DecodeKey(key);
+  return !named || OwnerOfKey(named->key).starts_with(scan.prefix);
+}
+
+// Where a scan continues that meets this record and does not want it; empty: at the next one.
+// `passed`: how many unwanted records directly precede it.
+std::string KeyBehindUnwanted(std::string_view key, size_t passed) {
+  // A seek costs as much as passing some rows, and most keys have few.
+  constexpr size_t kRowsPassedMax = 16;
+  // A partition key of a table may have millions of items, and a key as many rows. No item key
+  // begins with FF FF FF.
+  const bool seeks = IsOrderedKey(key) || (passed >= kRowsPassedMax && IsRowRecord(key));
+  return seeks ? OrderedBoundOf(TokenOfKey(key), BucketIn(key), "\xff\xff\xff") : std::string();
+}
+
 StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb& scan) {
   // So that a page of a sparse bucket does not hold a reader for long.
   constexpr size_t kSkippedMax = 4096;
@@ -69,6 +93,7 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   StoreResult page{verb.id, Stage::kApplied, std::string()};
   size_t bytes = 0;
   size_t skipped = 0;
+  size_t passed = 0;
   const uint64_t first_token = TokensOfScan(verb).first;
   std::string from = verb.key;
   auto span = scan.spans.begin();
@@ -82,24 +107,26 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
       if (seeks) return false;
     }
     if (IsSummaryKey(key)) return true;
-    const bool is_wanted = BucketIn(key) == scan.bucket;
+    const bool is_wanted = IsWantedByScan(scan, key);
     const bool is_full =
         page.rows.size() >= scan.rows_max || bytes >= scan.bytes_max || skipped >= kSkippedMax;
     // A strict page ends at a row of its own, so that an empty one is the last. Any other page
     // must advance its cursor.
     const bool may_end = scan.is_strict
-                             ? is_wanted && !page.rows.empty()
+                             ? is_wanted && (!page.rows.empty() || scan.skips_dead_at)
                              : is_wanted || TokenOfKey(key) - first_token > kCursorTokens;
     if (is_full && may_end) {
       page.next = key;
       return false;
     }
-    // A partition key of another table may have millions of rows. No item key begins with FF FF FF.
-    if (!is_wanted && IsOrderedKey(key) && !scan.descends) {
-      from = OrderedBoundOf(TokenOfKey(key), BucketIn(key), "\xff\xff\xff");
+    passed = is_wanted ? 0 : passed + 1;
+    if (std::string behind = passed > 0 && !scan.descends ? KeyBehindUnwanted(key, passed) : "";
+        behind > key) {
+      from = std::move(behind);
       skipped += 4;
-      seeks = from > key;
-      return !seeks;
+      passed = 0;
+      seeks = true;
+      return false;
     }
     const size_t rows = page.rows.size();
     if (is_wanted) bytes += AppendScannedRow(scan, key, key, stored, &page);
@@ -130,8 +157,10 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     return range;
   };
   Status scanned;
-  if (scan.is_strict && scan.descends && scan.spans.empty()) {
-    scanned = engine->Browse(verb.key, scan.end, Engine::Direction::kDescending, visit);
+  if (scan.is_strict && scan.spans.empty() && (scan.descends || IsRowRecord(verb.key))) {
+    const auto direction =
+        scan.descends ? Engine::Direction::kDescending : Engine::Direction::kAscending;
+    scanned = engine->Browse(verb.key, scan.end, direction, visit);
   } else if (scan.is_strict) {
     scanned =
         engine->BrowseEach({scan.bucket, first_token, TokensOfScan(verb).last}, next_range, visit);

@@ -75,6 +75,8 @@ struct PutVerb {
   lattice::Sibling sibling;
   lattice::History history;
   uint32_t siblings_max = std::numeric_limits<uint32_t>::max();
+  // It replaces a sibling with the same bytes and index terms, whatever other metadata that has.
+  bool ignores_metadata = false;
 };
 
 // A delete coordinated here: Record::Delete. Results as for PutVerb. Deleting what was never seen
@@ -194,6 +196,13 @@ struct ScanVerb {
   bool descends = false;
   // The store sets it for the `bucket` of a colocated database.
   bool skips_tombstones = false;
+  // With a `bucket`. Its rows and index entries (base/rows/row_key.h) are not wanted.
+  bool skips_rows = false;
+  // With a `bucket`. Only the keys that begin with this are wanted, and their rows.
+  std::string prefix = {};
+  // For a strict scan of plain records. Those that are deleted, or have expired by then, are left
+  // out, so that a page may be empty and yet not the last.
+  std::optional<WallTime> skips_dead_at = {};
   // For a range within one partition: the rows that these Merkle trees count are not wanted, so
   // the store may leave them out.
   std::vector<uint64_t> unwanted_trees = {};

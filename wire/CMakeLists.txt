@@ -11,6 +11,7 @@ eddy_library(eddy_wire
           peer_codec.cc peer_message.cc session_token.cc equal_siblings.cc named_quorum.cc
           bodies/cluster_codec.cc bodies/command_codec.cc bodies/quorum_codec.cc bodies/region_codec.cc bodies/repair_codec.cc
           bodies/hello_codec.cc status_codec.cc status_layout.cc fixed_layout.cc ${generated}
+          rows/index_entry.cc rows/row_page.cc
   LINKS eddy_base eddy_lattice eddy_ring flatbuffers::flatbuffers)
 
 add_subdirectory(tls)

@@ -58,8 +58,32 @@ FlatAction ToAction(FlatBufferBuilder* builder, const EditAction& edit) {
 }
 
 FlatAction ToAction(FlatBufferBuilder* builder, const ListAction& list) {
-  return {flat::Action::ListAction,
-          flat::CreateListAction(*builder, list.cursor, list.limit).Union()};
+  const auto prefix = ToBytes(builder, list.prefix);
+  const auto resume = ToBytes(builder, list.resume);
+  return {flat::Action::ListAction, flat::CreateListAction(*builder, list.cursor, list.limit,
+                                                           prefix, list.all_records, resume)
+                                        .Union()};
+}
+
+FlatAction ToAction(FlatBufferBuilder* builder, const RangeAction& action) {
+  const auto from = ToBytes(builder, action.range.from);
+  const auto end = ToBytes(builder, action.range.end);
+  const auto after = ToBytes(builder, action.after);
+  return {flat::Action::RangeAction,
+          flat::CreateRangeAction(*builder, static_cast<uint8_t>(action.kind), from, end, after,
+                                  action.reverse, action.values, action.limit,
+                                  action.repair_before.time_since_epoch().count())
+              .Union()};
+}
+
+RangeAction FromRangeAction(const flat::RangeAction& action) {
+  return {.kind = static_cast<RangeAction::Kind>(action.kind()),
+          .range = {std::string(FromBytes(action.from())), std::string(FromBytes(action.end()))},
+          .after = std::string(FromBytes(action.after())),
+          .reverse = action.reverse(),
+          .values = action.values(),
+          .limit = action.limit(),
+          .repair_before = WallTime(WallTime::duration(action.repair_before_ms()))};
 }
 
 PutAction FromPutAction(const flat::PutAction& put) {
@@ -120,7 +144,9 @@ Offset<flat::ClientRequest> ToClientRequest(FlatBufferBuilder* builder,
   const FlatAction action = std::visit(
       [&](const auto& alternative) { return ToAction(builder, alternative); }, request.action);
   const auto bucket = ToBytesAlways(builder, request.bucket);
-  const auto key = ToBytesAlways(builder, request.key);
+  const bool is_row = IsRowKey(request.key);
+  const auto key = ToBytesAlways(builder, is_row ? std::string_view() : request.key);
+  const auto row = ToBytes(builder, is_row ? request.key : std::string_view());
   const flat::RequestId id = ToRequestId(request.id);
   const QuorumOptions& quorum = request.quorum;
   const auto seen = ToBytes(builder, request.seen);
@@ -132,14 +158,14 @@ Offset<flat::ClientRequest> ToClientRequest(FlatBufferBuilder* builder,
       *builder, &id, bucket, key, ToOptional(quorum.n), ToOptional(quorum.r), ToOptional(quorum.w),
       ToOptional(quorum.pr), ToOptional(quorum.pw), ToMicroseconds(request.deadline), type,
       action.value, ToOptional(quorum.sloppy), ToMicroseconds(request.sent_ago), request.done_below,
-      seen, request.restore_run);
+      seen, request.restore_run, row);
 }
 
 Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
   ClientRequest request;
   request.id = FromRequestId(flat->id());
   request.bucket = FromBytes(flat->bucket());
-  request.key = FromBytes(flat->key());
+  request.key = FromBytes(flat->row() != nullptr ? flat->row() : flat->key());
   request.quorum = QuorumOptions{.n = FromOptional(flat->n()),
                                  .r = FromOptional(flat->r()),
                                  .w = FromOptional(flat->w()),
@@ -199,7 +225,17 @@ Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
       break;
     case flat::Action::ListAction: {
       const flat::ListAction& list = *flat->action_as_ListAction();
-      request.action = ListAction{.cursor = list.cursor(), .limit = list.limit()};
+      request.action = ListAction{.cursor = list.cursor(),
+                                  .limit = list.limit(),
+                                  .prefix = std::string(FromBytes(list.prefix())),
+                                  .all_records = list.all_records(),
+                                  .resume = std::string(FromBytes(list.resume()))};
+      break;
+    }
+    case flat::Action::RangeAction: {
+      RangeAction range = FromRangeAction(*flat->action_as_RangeAction());
+      if (range.kind > RangeAction::Kind::kRepair) return Malformed("request");
+      request.action = std::move(range);
       break;
     }
     case flat::Action::NONE:

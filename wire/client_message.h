@@ -12,6 +12,7 @@
 #include "base/hybrid_clock.h"
 #include "base/ids.h"
 #include "base/limits.h"
+#include "base/rows/row_key.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "model/record/metadata.h"
@@ -72,7 +73,7 @@ struct PutAction {
   // Not zero: `expires_at` is this long after the sender's clock, and a replicated log counts from
   // its own time instead.
   std::chrono::milliseconds ttl{0};
-  // Only for a bucket with the property `metadata`.
+  // Refused by a bucket with metadata=false.
   lattice::Metadata metadata = {};
 
   friend bool operator==(const PutAction&, const PutAction&) = default;
@@ -103,6 +104,12 @@ inline constexpr size_t kWordsBytesMax = 2 * kValueBytesMax + 1024 * 1024;
 struct ListAction {
   uint64_t cursor = 0;  // 0: from the beginning
   uint32_t limit = 100;
+  std::string prefix = {};  // replicas may leave out the keys that do not begin with it
+  // Rows and index entries (base/rows/row_key.h) are listed too. Since they share a token, as a
+  // table's items do, a page may then end among them: its result has a last element of the kind
+  // "error", which is the name to pass as `resume` beside the next cursor.
+  bool all_records = false;
+  std::string resume = {};
   // Within a node only, for a Redis database or a cache: no keys are listed. The result is an array
   // of integers. First comes the number of partitions with keys, and for each its first cursor, its
   // keys, how many of those expire, and their bytes. Pairs of cursors [begin, end) follow, between
@@ -133,6 +140,34 @@ struct ListAction {
 };
 inline constexpr uint32_t kListLimitMax = 1000;
 
+// A page of the rows of the request's key, or of an index whose name is the request's key. The
+// reply's result is a RowPage (wire/rows/row_page.h). server/api/rows/row_service.h serves it.
+struct RangeAction {
+  enum class Kind : uint8_t {
+    kRead,
+    kDelete,  // removes the rows of one page
+    kLookUp,  // the keys whose terms lie in the range
+    // The request's key is any key, row or index entry: adds the entries that a value lacks, or
+    // removes an entry that was written before `repair_before` and belongs to no value.
+    kRepair,
+    // Within a node only: what a read quorum lists (node/features/listing/row_list.h).
+    kListRows,
+    kListEntries,
+  };
+
+  Kind kind = Kind::kRead;
+  SortRange range = {};
+  std::string after = {};  // the `next` of the page before
+  bool reverse = false;
+  bool values = true;  // as in GetAction
+  uint32_t limit = 100;
+  WallTime repair_before = {};
+
+  bool IsWrite() const { return kind == Kind::kDelete || kind == Kind::kRepair; }
+
+  friend bool operator==(const RangeAction&, const RangeAction&) = default;
+};
+
 // A record as it was stored once, from a backup: joined with what is there, as one from another
 // replica is. So it never takes the place of anything newer, and its writes keep their dots.
 struct RestoreAction {
@@ -156,7 +191,9 @@ struct ClientRequest {
   std::string key;
   QuorumOptions quorum;
   Duration deadline{};  // how long the client waits; zero: the node's default
-  std::variant<GetAction, PutAction, DeleteAction, RestoreAction, EditAction, ListAction> action;
+  std::variant<GetAction, PutAction, DeleteAction, RestoreAction, EditAction, ListAction,
+               RangeAction>
+      action;
   // Of a write that was sent before, maybe to another node, and may have been done: how long ago
   // that was first. In a linearizable bucket it is then done once; elsewhere a command is refused
   // with kUnknownOutcome by whoever does not know it again.
@@ -179,6 +216,7 @@ struct ClientRequest {
   uint64_t restore_run = 0;
 
   bool IsWrite() const {
+    if (const auto* const range = std::get_if<RangeAction>(&action)) return range->IsWrite();
     return !std::holds_alternative<GetAction>(action) &&
            !std::holds_alternative<ListAction>(action);
   }
@@ -239,6 +277,7 @@ struct ClientReply {
   // None of the key's primary replicas has answered, only fallback nodes.
   bool no_primary = false;
   // A plain read would have been refused, so the key may hold anything that this one does not show.
+  // Of an addition: its result counts only what the fallback nodes hold.
   bool is_blind = false;
 
   WallTime ReadTimeOr(WallTime clock) const { return read_at == WallTime() ? clock : read_at; }

@@ -15,6 +15,10 @@ namespace eddy::wire {
 inline constexpr std::string_view kPutIfWithMetadata = "EDDY.PUTIFMETA";
 inline constexpr std::string_view kPutWithMetadata = "EDDY.PUTMETA";
 
+// The places of their words.
+inline constexpr size_t kExpiryWord = 2;
+inline constexpr size_t kMetadataWord = 3;
+
 // Ignores the put's context. Requires a condition, and metadata that has passed its check.
 inline EditAction ConditionalPut(const PutAction& put, std::span<const std::string> conditions) {
   const bool expires = put.expires_at != lattice::Sibling::kNever;

@@ -17,7 +17,7 @@ std::vector<DistinctValue> DistinctValues(std::span<const ShownSibling> siblings
     const size_t place =
         sibling.left_out_bytes
             ? values.size()
-            : known.try_emplace({sibling.value, sibling.metadata.encoded()}, values.size())
+            : known.try_emplace({sibling.value, sibling.metadata.WithoutStamp()}, values.size())
                   .first->second;
     if (place == values.size()) {
       values.push_back({index, sibling.expires_at});

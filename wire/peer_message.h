@@ -244,7 +244,7 @@ struct SegmentRequest {
   std::string bucket = {};  // only its keys, whatever n is; empty: those with n replicas
   // Only digests, of the chunks of the key that `from` is a chunk of. Older nodes list more.
   bool chunks = false;
-  // Not empty: the rows of a table's `bucket` from `from` on and before this, whatever the leaves
+  // Not empty: the items or rows of `bucket` from `from` on and before this, whatever the leaves
   // are, as a strict scan finds them (storage/verb.h).
   std::string end = {};
   bool descends = false;
@@ -257,6 +257,10 @@ struct SegmentRequest {
   // Not empty: only the tokens from the first to the second of each pair, which ascend.
   std::vector<std::pair<uint64_t, uint64_t>> spans = {};
   ring::Epoch epoch = 0;
+  // With a `bucket`, as in storage::ScanVerb.
+  std::string prefix = {};
+  bool with_rows = false;
+  bool skips_dead = false;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };

@@ -22,6 +22,10 @@ inline constexpr auto kReleases = std::to_array<Release>(
     {{"0.1", 8}, {"0.2", 11}, {"0.3", 15}, {"0.4", 18}, {"0.5", 19}, {"0.6", 20}, {"0.7", 21}});
 inline constexpr Release kPreviousRelease = kReleases[kReleases.size() - 2];
 
+// From this common format on, buckets have rows, indexes and metadata by default, and every member
+// recognises the id of an HTTP write.
+inline constexpr uint32_t kFormatOfRows = 21;
+
 // The index in kReleases. Unknown software counts as the last release.
 inline size_t ReleaseIndexOf(std::string_view software) {
   for (size_t index = 0; index < kReleases.size(); ++index) {

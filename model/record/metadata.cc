@@ -10,6 +10,55 @@ namespace eddy::lattice {
 
 namespace {
 
+constexpr std::string_view kTermsEntry = "\x7f";
+constexpr size_t kMetadataStampBytes = 16;
+
+std::string EncodeTerms(const Metadata::Fields& fields) {
+  std::string encoded;
+  for (const Metadata::Term& term : fields.terms) {
+    AppendBytes(&encoded, term.index);
+    AppendBytes(&encoded, term.term);
+    AppendU8(&encoded, term.is_ordered ? 1 : 0);
+  }
+  AppendU64(&encoded, fields.stamp.written_ms);
+  AppendU64(&encoded, fields.stamp.random);
+  return encoded;
+}
+
+void DecodeTerms(std::string_view encoded, Metadata::Fields* fields) {
+  ByteReader reader(encoded);
+  while (reader.ok() && reader.rest().size() > kMetadataStampBytes) {
+    fields->terms.insert(
+        {std::string(reader.Bytes()), std::string(reader.Bytes()), reader.U8() != 0});
+  }
+  fields->stamp = {reader.U64(), reader.U64()};
+}
+
+Status CheckTerms(const std::set<Metadata::Term>& terms) {
+  if (terms.size() > Metadata::kTermsMax) {
+    return Fail(Code::kTooLarge, "the value has " + std::to_string(terms.size()) +
+                                     " index terms, and may have " +
+                                     std::to_string(Metadata::kTermsMax));
+  }
+  for (const Metadata::Term& term : terms) {
+    if (!IsIndexName(term.index)) {
+      return Fail(Code::kInvalidArgument,
+                  Quoted(term.index) + " cannot name an index: " + std::string(kIndexNameRule));
+    }
+    if (!IsUtf8(term.term)) {
+      return Fail(Code::kInvalidArgument,
+                  "the term for the index " + Quoted(term.index) + " must be UTF-8 text");
+    }
+    if (term.term.empty() || term.term.size() > Metadata::kTermBytesMax) {
+      return Fail(term.term.empty() ? Code::kInvalidArgument : Code::kTooLarge,
+                  "the term for the index " + Quoted(term.index) + " has " +
+                      std::to_string(term.term.size()) + " bytes, and must have 1 to " +
+                      std::to_string(Metadata::kTermBytesMax));
+    }
+  }
+  return {};
+}
+
 // A token of RFC 9110, in lower case.
 bool IsMetadataName(std::string_view name) {
   constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~";
@@ -57,13 +106,13 @@ Status CheckMetadataFields(const Metadata::Fields& fields) {
     }
     if (!IsMetadataText(value)) return NotMetadataText("the metadata " + Quoted(name));
   }
-  return {};
+  return CheckTerms(fields.terms);
 }
 
 }  // namespace
 
 Metadata::Metadata(const Fields& fields) {
-  if (fields == Fields()) return;
+  if (fields.content_type.empty() && fields.entries.empty() && fields.terms.empty()) return;
   std::map<std::string, std::string_view> entries;
   for (const auto& [name, value] : fields.entries) entries[LowerCase(name)] = value;
   std::string encoded;
@@ -72,7 +121,32 @@ Metadata::Metadata(const Fields& fields) {
     AppendBytes(&encoded, name);
     AppendBytes(&encoded, value);
   }
+  if (!fields.terms.empty()) {
+    AppendBytes(&encoded, kTermsEntry);
+    AppendBytes(&encoded, EncodeTerms(fields));
+  }
   encoded_ = std::make_unique<const std::string>(std::move(encoded));
+}
+
+bool IsIndexName(std::string_view name) {
+  constexpr size_t kNameBytesMax = 64;
+  constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyz0123456789_-.";
+  return !name.empty() && name.size() <= kNameBytesMax && name.front() != '.' &&
+         name.find_first_not_of(kAllowed) == std::string_view::npos;
+}
+
+bool Metadata::has_terms() const {
+  ByteReader reader(encoded());
+  reader.Bytes();
+  while (reader.ok() && !reader.AtEnd()) {
+    const bool is_terms = reader.Bytes() == kTermsEntry;
+    if (reader.Bytes().size() > kMetadataStampBytes && is_terms) return true;
+  }
+  return false;
+}
+
+std::string_view Metadata::WithoutStamp() const {
+  return encoded().substr(0, encoded().size() - (has_terms() ? kMetadataStampBytes : 0));
 }
 
 Result<Metadata::Fields> Metadata::Read() const {
@@ -82,12 +156,21 @@ Result<Metadata::Fields> Metadata::Read() const {
   fields.content_type = reader.Bytes();
   while (reader.ok() && !reader.AtEnd()) {
     const std::string name(reader.Bytes());
-    fields.entries[name] = reader.Bytes();
+    if (name == kTermsEntry) {
+      DecodeTerms(reader.Bytes(), &fields);
+    } else {
+      fields.entries[name] = reader.Bytes();
+    }
   }
   // Equal fields must have equal bytes.
   if (Metadata(fields) != *this) return Fail(Code::kInvalidArgument, "the metadata is damaged");
   if (Status ok = CheckMetadataFields(fields); !ok) return std::unexpected(ok.error());
   return fields;
+}
+
+bool ReadAsOne(const Metadata& a, const Metadata& b, bool only_terms_count) {
+  return a.WithoutStamp() == b.WithoutStamp() ||
+         (only_terms_count && a.Shown().terms == b.Shown().terms);
 }
 
 Status Metadata::Check() const {

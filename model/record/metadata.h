@@ -1,20 +1,29 @@
-// What a sibling keeps beside its bytes in a bucket with the property `metadata`: a content type
-// and the user's named entries, which HTTP shows as X-Eddy-Meta-NAME. It belongs to one write, and
-// is replaced, repaired and copied with it. A value.
+// What a sibling keeps beside its bytes: a content type, the user's named entries, which HTTP shows
+// as X-Eddy-Meta-NAME, and its terms in the bucket's indexes. It belongs to one write, and is
+// replaced, repaired and copied with it. A value.
 //
 //   metadata = content-type(bytes) (name(bytes) value(bytes))*    names ascending, in lower case
+//   terms    = (index(bytes) term(bytes) is-ordered(1 byte))+ stamp(16 bytes)
+//
+// The terms are the value of a last entry, whose name is the byte 7F, which no user can give.
 #pragma once
 
 #include <compare>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
 
 namespace eddy::lattice {
+
+inline constexpr std::string_view kIndexNameRule =
+    "use up to 64 small letters, digits, '_', '-' and '.'";
+bool IsIndexName(std::string_view name);
 
 class Metadata {
  public:
@@ -23,9 +32,28 @@ class Metadata {
   static constexpr size_t kEntriesBytesMax = 2048;  // of all names and values
   static constexpr size_t kEntriesMax = 64;
 
+  static constexpr size_t kTermsMax = 64;
+  static constexpr size_t kTermBytesMax = 512;
+
+  struct Term {
+    std::string index;
+    std::string term;
+    bool is_ordered = false;  // as the index was when the value was written
+
+    friend auto operator<=>(const Term&, const Term&) = default;
+  };
+  // Tells the index entries of one write from those of all others (wire/rows/index_entry.h).
+  struct Stamp {
+    uint64_t written_ms = 0;
+    uint64_t random = 0;
+
+    friend bool operator==(const Stamp&, const Stamp&) = default;
+  };
   struct Fields {
     std::string content_type = {};
     std::map<std::string, std::string> entries = {};
+    std::set<Term> terms = {};
+    Stamp stamp = {};  // only with terms
 
     friend bool operator==(const Fields&, const Fields&) = default;
   };
@@ -45,6 +73,9 @@ class Metadata {
   bool empty() const { return encoded_ == nullptr; }
   std::string_view encoded() const { return empty() ? std::string_view() : *encoded_; }
 
+  bool has_terms() const;
+  // Equal for two writes that a user has given the same metadata.
+  std::string_view WithoutStamp() const;
   // The only way to the fields, so that whatever is shown is safe in an HTTP header and in JSON,
   // even if it came from a forged record. kTooLarge or kInvalidArgument says what to change.
   [[nodiscard]] Result<Fields> Read() const;
@@ -63,5 +94,9 @@ class Metadata {
   // A pointer, because every element of a collection is a sibling too, and has none.
   std::unique_ptr<const std::string> encoded_;
 };
+
+// Whether two siblings with equal bytes and this metadata are the same value.
+// `only_terms_count`: content types and entries make no difference.
+bool ReadAsOne(const Metadata& a, const Metadata& b, bool only_terms_count);
 
 }  // namespace eddy::lattice

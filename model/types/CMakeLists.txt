@@ -2,7 +2,7 @@
 eddy_library(eddy_replies SOURCES key_steps_client.cc reply.cc version_of_dots.cc LINKS eddy_base eddy_lattice fmt::fmt)
 eddy_library(eddy_types
   SOURCES commands/bit_fields.cc commands/bits.cc chunks/chunk_book.cc chunks/chunk_edit.cc chunks/chunked_key.cc chunks/chunks.cc
-          collection.cc command.cc structures/common_subsequence.cc commands/conditional.cc contents.cc edit_series.cc elements.cc expiry.cc
+          collection.cc command.cc structures/common_subsequence.cc commands/conditional.cc commands/key_request.cc contents.cc edit_series.cc elements.cc expiry.cc
           commands/geo.cc commands/geo_search.cc structures/geohash.cc commands/hashes.cc commands/hyperloglogs.cc key_steps.cc
           commands/keys.cc structures/list_position.cc commands/lists.cc commands/locks.cc structures/number.cc overlay.cc reach.cc
           structures/registers.cc structures/scores.cc commands/sets.cc

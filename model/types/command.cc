@@ -1,6 +1,7 @@
 #include "model/types/command.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/edit_series.h"
 #include "model/types/run.h"
+#include "model/types/string_notes.h"
 
 namespace eddy::types {
 
@@ -26,10 +28,36 @@ bool OnlyRemovesElements(const Command& command) {
          std::string_view("hlsz").contains(command.event.letter);
 }
 
+// A command works on one value, and would silently drop the others. It also knows nothing of the
+// index entries that a value's terms and expiry belong to. Empty: it may run.
+std::string_view ConflictOfCommand(const Command& command, const Elements& key) {
+  if ((command.flags & Command::kWrite) == 0 || !key.is_edited()) return {};
+  const lattice::Sibling* first = nullptr;
+  std::string_view conflict;
+  for (const lattice::Sibling& sibling : key.record().siblings()) {
+    if (!IsString(sibling)) continue;
+    const bool has_terms = !sibling.metadata.empty() && sibling.metadata.has_terms();
+    if (!has_terms && !key.terms().keeps_siblings) continue;
+    if (ExpiryOfString(key.record(), &sibling) <= key.now()) continue;
+    if (has_terms) conflict = kHasTerms;
+    if (first == nullptr) first = &sibling;
+    if (key.terms().keeps_siblings && sibling.value != first->value) conflict = kHasSiblings;
+  }
+  if (conflict.empty()) return {};
+  // These replace the whole key on purpose: Eddy's own are conditional writes and imports.
+  constexpr auto kReplacing = std::to_array<std::string_view>(
+      {"SET", "DEL", "EDDY.PUTIF", "EDDY.PUTIFMETA", "EDDY.PUTMETA", "EDDY.DELIF", "EDDY.LOAD"});
+  return std::ranges::count(kReplacing, command.name) > 0 ? std::string_view() : conflict;
+}
+
 void RunCommand(const Call& call) {
   const Command* const command = FindCommand(call.name());
   CHECK(command != nullptr);
   if (call.words.size() < command->words_min()) return call.WrongWords();
+  if (call.key.type() == Type::kString) {
+    const std::string_view conflict = ConflictOfCommand(*command, call.key);
+    if (!conflict.empty()) return call.reply.Error(conflict);
+  }
   const bool existed = call.key.type() != Type::kNone;
   command->run(call);
   if (!existed || !OnlyRemovesElements(*command)) return;

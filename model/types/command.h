@@ -35,6 +35,13 @@ inline constexpr std::string_view kSeveral = "EDDY.ALL";
 // new round.
 inline constexpr std::string_view kLock = "EDDY.LOCK";
 
+// The errors of a command that would damage what a key holds.
+inline constexpr std::string_view kHasSiblings =
+    "CONFLICT the key has several values, written concurrently: read them, and replace them by a "
+    "put with the context of that read";
+inline constexpr std::string_view kHasTerms =
+    "CONFLICT the value has index terms, which a command cannot keep: change it with a put";
+
 // How many fresh dots an edit takes at most.
 uint64_t DotsFor(std::span<const std::string_view> words);
 

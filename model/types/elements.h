@@ -57,6 +57,8 @@ struct EditTerms {
   std::chrono::milliseconds ttl{0};  // of what gets no expiry of its own; zero: for ever
   uint64_t random = 0;
   bool last_writer_wins = true;  // and readers are shown no other of several plain values
+  // A command is refused if it would drop one of several plain values.
+  bool keeps_siblings = false;
   // The number of the round (model/record/round.h) that begins with this change; 0: it begins none.
   uint64_t new_round = 0;
   // Other nodes may write the key concurrently, and all of them read model/types/string_notes.h.
@@ -179,6 +181,7 @@ class Elements {
   const lattice::Record& record() const { return record_; }
   // Of an edit.
   const EditTerms& terms() const { return *terms_; }
+  bool is_edited() const { return terms_ != nullptr; }
   // Whether blind additions have begun the key, and no ordinary write has followed.
   bool is_unconfirmed() const { return is_unconfirmed_; }
   // As text, whole as long as no fraction was added.

@@ -88,11 +88,14 @@ class SyncServer::Segment final : public Errand {
       scan.summaries = storage::ScanVerb::Summaries::kInstead;
     } else {
       scan.bucket = request_.bucket;
+      scan.skips_rows = !IsStrict() && !request_.with_rows;
+      scan.prefix = request_.prefix;
     }
     if (IsStrict()) {
       scan.end = request_.end;
       scan.is_strict = true;
       scan.descends = request_.descends;
+      if (request_.skips_dead) scan.skips_dead_at = context.now.wall;
     } else if (!scan.bucket.empty() && scan.digests_only) {
       scan.bytes_max = kKeyPageReadBytes;
       scan.digests_only = !request_.types;
@@ -197,7 +200,8 @@ bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
   const ring::Layout& layout = setting_.topology.layout();
   if (!request.spans.empty() && (!request.bucket.empty() || request.chunks)) return false;
   if (!request.end.empty()) {
-    return IsOrderedBucket(request.bucket) && !request.chunks && request.from < request.end &&
+    return (IsOrderedBucket(request.bucket) || storage::IsRowRecord(request.from)) &&
+           !request.bucket.empty() && !request.chunks && request.from < request.end &&
            std::min(request.from.size(), request.end.size()) >= sizeof(uint64_t) &&
            request.partition < layout.partition_count() && request.last_leaf == 0 &&
            request.first_leaf == 0 &&
@@ -218,8 +222,9 @@ bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
 void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::SegmentRequest& request) {
   if (!IsValid(request)) {
     context.counters.Add(Count::kRefusedMalformed);
-  } else if (const Status known =
-                 request.end.empty() ? Status() : setting_.buckets.CheckTable(request.bucket);
+  } else if (const Status known = request.end.empty() || !IsOrderedBucket(request.bucket)
+                                      ? Status()
+                                      : setting_.buckets.CheckTable(request.bucket);
              !known && known.error().code != Code::kUnavailable) {
     // Some of the rows may be gone already.
     context.Send(from, wire::SegmentReply{.op = request.op, .error = known.error()});

@@ -740,7 +740,8 @@ void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
                            .context = shows_reply() ? std::string() : shown_context_,
                            .result = shows_reply() ? shown_context_ : std::string(),
                            .seen = std::move(seen),
-                           .no_primary = owners_.acked == 0 && fallbacks_.acked() != 0});
+                           .no_primary = owners_.acked == 0 && fallbacks_.acked() != 0,
+                           .is_blind = coordination_.is_blind});
 }
 
 }  // namespace eddy::node

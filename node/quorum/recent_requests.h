@@ -36,6 +36,7 @@ struct RecentWrite {
   std::string context;
   PeerIndex to;          // of one that was handed on
   bool is_edit = false;  // then `context` is what its command has answered
+  bool is_blind = false;
 
   void Complete(uint8_t w, uint8_t replicas, uint8_t primary_replicas, std::string shown,
                 bool shows_reply);

@@ -1,6 +1,9 @@
 #include "node/quorum/shown_record.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -34,6 +37,29 @@ void ShowContext(const RecordRead& read, const lattice::CausalContext& seen,
       read.coordination.linearizable() ? token(storage::WithReadMark(seen, mark)) : token(seen);
 }
 
+// Gives siblings with equal bytes the metadata of the latest one, so that they read as one value.
+void UniteEqualBytes(std::vector<wire::ShownSibling>* siblings) {
+  const auto has_metadata = [](const wire::ShownSibling& each) { return !each.metadata.empty(); };
+  if (std::ranges::none_of(*siblings, has_metadata)) return;
+  std::vector<wire::ShownSibling*> latest_first;
+  for (wire::ShownSibling& sibling : *siblings) latest_first.push_back(&sibling);
+  std::ranges::sort(latest_first, std::greater(), [](const wire::ShownSibling* each) {
+    return std::tie(each->timestamp, each->dot);
+  });
+  std::multimap<std::string_view, const lattice::Metadata*> known;
+  for (wire::ShownSibling* const sibling : latest_first) {
+    const auto [first, end] = known.equal_range(sibling->value);
+    const auto equal = std::find_if(first, end, [&](const auto& each) {
+      return lattice::ReadAsOne(*each.second, sibling->metadata, /*only_terms_count=*/true);
+    });
+    if (equal == end) {
+      known.emplace(sibling->value, &sibling->metadata);
+    } else {
+      sibling->metadata = *equal->second;
+    }
+  }
+}
+
 void ShowValues(OpContext& context, const RecordRead& read, const lattice::Record& values,
                 wire::ClientReply* reply) {
   const wire::GetAction& action = read.action;
@@ -62,6 +88,10 @@ void ShowValues(OpContext& context, const RecordRead& read, const lattice::Recor
   } else {
     for (const lattice::Sibling& sibling : values.siblings()) {
       if (!sibling.ExpiredAt(context.now.wall)) show(sibling);
+    }
+    if (reply->siblings.size() > 1 && read.coordination.ignores_metadata && action.values &&
+        !action.all_siblings) {
+      UniteEqualBytes(&reply->siblings);
     }
   }
   ShowContext(read, read.record.context(), reply);

@@ -17,6 +17,7 @@
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "wire/bodies/shared_request_id.h"
 #include "wire/conditional_put.h"
 #include "wire/context_token.h"
 #include "wire/expiry.h"
@@ -134,6 +135,7 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
     if (!retry->repeats_since && !coordination.origin.command) {
       retry->repeats_since = context.now.monotonic - wire::kDeadlineMax;
     }
+    if (wire::IsShared(coordination.origin.command.id)) retry->origin.command.repeated = true;
     context.recent.Forget(coordination.origin.request);
     return false;
   }
@@ -155,7 +157,8 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
                                .primaries = recent->primaries,
                                .context = recent->is_edit ? std::string() : recent->context,
                                .result = recent->is_edit ? recent->context : std::string(),
-                               .seen = coordination.SeenWith(written)});
+                               .seen = coordination.SeenWith(written),
+                               .is_blind = recent->is_blind});
       break;
     }
     case RecentWrite::State::kUnknown: {
@@ -246,7 +249,7 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
   }
   context.recent.Begin(origin.request, coordination.op, sibling.dot);
   storage::PutVerb verb{std::move(seen), std::move(sibling), node_.lease.history(),
-                        bucket.siblings_max};
+                        bucket.siblings_max, coordination.ignores_metadata};
   node_.operations.BeginWrite(context, std::move(coordination),
                               PutOp::Put{std::move(verb), std::move(shown)});
 }

@@ -138,6 +138,12 @@ Status BucketTable::Check(const BucketProperties& properties) {
                 "point in time: set point_in_time=false, or give it eviction=noeviction and "
                 "another durability");
   }
+  if (!properties.indexes.empty() &&
+      (properties.one_order() || properties.is_cache() || properties.metadata == false)) {
+    return Fail(Code::kInvalidArgument,
+                "indexes need an eventually consistent bucket that keeps metadata and evicts no "
+                "keys: use another bucket, or a table for linearizable items");
+  }
   const RegionShares& regions = properties.regions;
   for (const RegionShare& share : regions) {
     BucketProperties there = properties;
@@ -269,6 +275,13 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
   if (!named_.contains(bucket) && named_.size() >= kBucketsMax) {
     return Fail(Code::kTooLarge, fmt::format("more than {} buckets with properties", kBucketsMax));
   }
+  if (!properties.indexes.empty() &&
+      (bucket == kRedisBucket || bucket.starts_with(ring::kTogetherPrefix))) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("bucket {}: a Redis database has no indexes; use another bucket", bucket));
+  }
+  has_indexes_ |= !properties.indexes.empty();
   Complete(bucket, &named_.insert_or_assign(bucket, properties).first->second);
   if (properties.log_databases) GiveDatabasesLogs(database_);
   return {};
@@ -328,6 +341,10 @@ Status BucketTable::ResolveLog(std::string_view bucket,
 }
 
 Status BucketTable::MayBeDefault(const BucketProperties& properties) {
+  if (!properties.indexes.empty()) {
+    return Fail(Code::kInvalidArgument,
+                "indexes cannot be a default: set them on each bucket that needs them");
+  }
   if (properties.bytes_max == 0) return {};
   return Fail(Code::kInvalidArgument,
               "bytes_max cannot be a default, because every bucket would evict keys: set it on "

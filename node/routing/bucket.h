@@ -28,6 +28,7 @@
 #include "storage/features/transaction_buckets.h"
 #include "storage/store.h"
 #include "wire/client_message.h"
+#include "wire/releases.h"
 
 namespace eddy::node {
 
@@ -102,8 +103,11 @@ struct BucketProperties {
   uint8_t w_zones = 1;
   // Replicas keep what its rows held before each change (storage/features/undo/undo_log.h).
   bool point_in_time = false;
-  // Writes may have metadata (model/record/metadata.h), and reads show it.
-  bool metadata = false;
+  // Whether writes may have metadata (model/record/metadata.h), and reads show it. Where it is not
+  // given they may, but siblings that differ only in their metadata are one value.
+  std::optional<bool> metadata = {};
+  // By name, whether each index is ordered (server/api/rows/index_writer.h).
+  std::map<std::string, bool, std::less<>> indexes = {};
   uint64_t spread = 0;  // as in ReplicaCount; the table sets it
 
   // As `home`: each region runs the commands of its own clients.
@@ -112,6 +116,9 @@ struct BucketProperties {
   EvictionPolicy eviction_policy() const {
     return eviction.value_or(bytes_max > 0 ? EvictionPolicy::kAllKeysLru
                                            : EvictionPolicy::kNoEviction);
+  }
+  bool KeepsMetadata(uint32_t common_format) const {
+    return metadata.value_or(common_format >= wire::kFormatOfRows);
   }
   // Whether it evicts keys.
   bool is_cache() const { return bytes_max > 0 && eviction != EvictionPolicy::kNoEviction; }
@@ -125,6 +132,11 @@ struct BucketProperties {
   // The replicas that form a quorum in this region: all of them if the bucket is linearizable.
   uint8_t QuorumSizeIn(std::string_view region) const;
 };
+
+// Whether a command must not drop a sibling. Redis's commands never fail for that reason.
+inline bool KeepsSiblings(std::string_view name, const BucketProperties& bucket) {
+  return bucket.conflict == Conflict::kSiblings && name != "redis" && !name.starts_with("redis:");
+}
 
 // From so many siblings on, a key is worth a word to whoever writes it.
 inline constexpr uint32_t kSiblingsMany = 25;
@@ -201,6 +213,8 @@ class BucketTable {
   // Whether one region runs all commands of the bucket. Colocated Redis databases do by default.
   static bool HasHome(std::string_view bucket, const BucketProperties& properties);
   const BucketProperties& Find(std::string_view bucket) const;
+  // Whether any bucket has an index.
+  bool has_indexes() const { return has_indexes_; }
   const BucketProperties& defaults() const { return default_; }
   const std::map<std::string, BucketProperties, ShortLess>& named() const { return named_; }
   // The numbers of replicas count from the layout `since` on. Before it these buckets had others;
@@ -277,6 +291,7 @@ class BucketTable {
   void Complete(std::string_view name, BucketProperties* properties);
 
   bool uses_regions_ = false;
+  bool has_indexes_ = false;
   BucketProperties default_;
   BucketProperties database_;  // what the other Redis databases inherit from kRedisBucket
   std::map<std::string, BucketProperties, ShortLess> named_;

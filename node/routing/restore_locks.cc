@@ -61,6 +61,8 @@ Status RestoreLocks::Check(const wire::ClientRequest& request) const {
     return ChangesLockedItem(request) ? CheckBucket(request.bucket, run) : Status();
   }
   if (request.is_background) return {};
+  if (std::holds_alternative<wire::RangeAction>(request.action))
+    return CheckBucket(request.bucket, run);
   if (const auto* const list = std::get_if<wire::ListAction>(&request.action)) {
     return list->step == wire::ListAction::Step::kEnd ? Status() : CheckBucket(request.bucket, run);
   }

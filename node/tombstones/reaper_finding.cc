@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "base/text/words.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
@@ -267,7 +268,9 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const bool expires = garbage_at != Lifetime::kEnded;
   const bool is_of_table = IsOrderedBucket(key->bucket);
   const bool expires_by_log = bucket.log && expires && !key->IsChunk();
-  const bool goes_soon = bucket.is_cache() || is_of_table || expires_by_log;
+  // An index entry that returns does no harm, because a look-up reads its key.
+  const bool goes_soon =
+      bucket.is_cache() || is_of_table || expires_by_log || IsIndexEntry(key->key);
   const Garbage kind = storage::GarbageOf(expires, goes_soon);
   const Duration age = goes_soon ? std::min<Duration>(after_, kCacheAge) : after_;
   const Duration least_age = is_of_table ? std::min<Duration>(after_, kItemAge) : age;

@@ -198,7 +198,7 @@ void Census::Schedule(std::string_view key, const BucketTally::Row& row,
   const bool expires = garbage_at != Lifetime::kEnded;
   const WallTime now = settings_.died_at.value_or(settings_.now);
   const bool goes_soon = (bucket && settings_.buckets[*bucket].is_cache) ||
-                         IsOrderedBucket(BucketIn(key)) ||
+                         IsOrderedBucket(BucketIn(key)) || IsEntryRecord(key) ||
                          (bucket && settings_.buckets[*bucket].has_log && expires && !row.is_chunk);
   Schedule({.token = row.token,
             .kind = GarbageOf(expires, goes_soon),

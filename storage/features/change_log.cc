@@ -19,7 +19,7 @@ constexpr size_t kBlockBytes = 4096;
 void ChangeLog::NoteFollowed(std::string_view record_key) {
   const auto key = DecodeKey(record_key);
   const auto found = key ? buckets_.find(key->bucket) : buckets_.end();
-  if (found == buckets_.end()) return;
+  if (found == buckets_.end() || IsIndexEntry(key->key)) return;
   Bucket& bucket = found->second;
   if (bucket.blocks.empty() || bucket.blocks.back().keys.size() >= kBlockBytes) {
     bucket.blocks.push_back({.before = bucket.last, .keys = {}});
@@ -52,14 +52,13 @@ std::optional<ChangeLog::Page> ChangeLog::After(const ChangesWanted& wanted,
   if (found == buckets_.end()) {
     if (buckets_.size() >= options_.buckets_max) return std::nullopt;
     found = buckets_.try_emplace(wanted.bucket).first;
-    found->second.life = Hash64(wanted.bucket, draw_ + opened_++) | 1;
+    found->second.life = NewLife(wanted.bucket);
   }
   Bucket& bucket = found->second;
   bucket.asked_at = now;
   Page page{.keys = {}, .next = {.life = bucket.life, .number = bucket.last}};
   if (!place) return page;
-  page.lost =
-      place->life != bucket.life || place->number < bucket.Oldest() || place->number > bucket.last;
+  page.lost = !bucket.Knows(*place);
   if (page.lost) return page;
 
   auto block = std::ranges::upper_bound(bucket.blocks, place->number, {}, &Block::before);
@@ -87,9 +86,64 @@ std::optional<ChangeLog::Page> ChangeLog::After(const ChangesWanted& wanted,
   return page;
 }
 
+uint64_t ChangeLog::NewLife(std::string_view bucket) {
+  return Hash64(bucket, draw_ + opened_++) | 1;
+}
+
+bool ChangeLog::Bucket::Knows(ChangePlace place) const {
+  const auto earlier = std::ranges::find(earlier_lives, place.life, &ChangePlace::life);
+  if (place.life != life && earlier == earlier_lives.end()) return false;
+  return place.number >= Oldest() && place.number <= (place.life == life ? last : earlier->number);
+}
+
+// saved  = bucket*
+// bucket = name(bytes) life-count(varint) (life(u64) last(varint))+ block-count(varint) block*
+// block  = before(varint) keys(bytes)
+std::string ChangeLog::Save() const {
+  constexpr size_t kLivesMax = 8;
+  std::string saved;
+  for (const auto& [name, bucket] : buckets_) {
+    std::vector<ChangePlace> lives = bucket.earlier_lives;
+    lives.push_back({.life = bucket.life, .number = bucket.last});
+    if (lives.size() > kLivesMax) lives.erase(lives.begin());
+    AppendBytes(&saved, name);
+    AppendVarint(&saved, lives.size());
+    for (const ChangePlace& life : lives) {
+      AppendU64(&saved, life.life);
+      AppendVarint(&saved, life.number);
+    }
+    AppendVarint(&saved, bucket.blocks.size());
+    for (const Block& block : bucket.blocks) {
+      AppendVarint(&saved, block.before);
+      AppendBytes(&saved, block.keys);
+    }
+  }
+  return saved;
+}
+
+void ChangeLog::Load(std::string_view saved) {
+  for (ByteReader reader(saved); !reader.AtEnd();) {
+    const std::string name(reader.Bytes());
+    Bucket bucket{.life = NewLife(name)};
+    for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+      bucket.last =
+          bucket.earlier_lives.emplace_back(ChangePlace{reader.U64(), reader.Varint()}).number;
+    }
+    for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+      bucket.blocks.push_back({.before = reader.Varint(), .keys = std::string(reader.Bytes())});
+      bucket.bytes += bucket.blocks.back().keys.size();
+    }
+    if (!reader.ok()) break;
+    bytes_ += bucket.bytes;
+    buckets_.emplace(name, std::move(bucket));
+  }
+  while (bytes_ > options_.bytes_max) DropOldest();
+}
+
 void ChangeLog::Tick(MonotonicTime now) {
+  for (auto& [name, bucket] : buckets_) bucket.asked_at = bucket.asked_at.value_or(now);
   std::erase_if(buckets_, [&](const auto& each) {
-    const bool is_idle = now - each.second.asked_at > options_.idle_max;
+    const bool is_idle = now - *each.second.asked_at > options_.idle_max;
     if (is_idle) bytes_ -= each.second.bytes;
     return is_idle;
   });

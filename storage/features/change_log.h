@@ -4,7 +4,9 @@
 //
 //   Note(record key) ─▶ the bucket's last changes ─▶ After(what is wanted, a place) ─▶ a page
 //
-// A place is good as long as the bucket is followed: a log that begins anew has another life.
+// A place is good as long as the bucket is followed: a log that begins anew has another life. So has
+// one that was saved at a clean stop, because a copy of the disk may be started too. It accepts the
+// places of its last lives, as far as each had come when it was saved.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/rows/row_key.h"
 #include "base/time.h"
 
 namespace eddy::storage {
@@ -26,9 +29,17 @@ struct ChangesWanted {
   std::string key = {};     // not empty: this one alone
   std::string prefix = {};  // that they begin with
 
+  // Their rows too. Not by default, because a subscriber could mistake a row for its key.
+  bool rows = false;
+
   bool Holds(std::string_view other) const {
+    if (IsRowKey(other) && other != key) {
+      if (!rows || IsIndexEntry(other)) return false;
+      other = OwnerOfKey(other);
+    }
     return key.empty() ? other.starts_with(prefix) : other == key;
   }
+  bool IsOneRecord() const { return !key.empty() && !rows; }
   friend bool operator==(const ChangesWanted&, const ChangesWanted&) = default;
 };
 
@@ -74,6 +85,11 @@ class ChangeLog {
   // Ends what nobody has asked about for long.
   void Tick(MonotonicTime now);
 
+  // Empty if no bucket is followed.
+  std::string Save() const;
+  // Requires that the store has not changed since Save. Ignores malformed bytes.
+  void Load(std::string_view saved);
+
   // Grows with each change that was noted.
   uint64_t noted() const { return noted_; }
   size_t bytes() const { return bytes_; }
@@ -89,13 +105,17 @@ class ChangeLog {
     uint64_t last = 0;  // the number of the last change
     std::deque<Block> blocks;
     size_t bytes = 0;
-    MonotonicTime asked_at;
+    std::optional<MonotonicTime> asked_at;   // nullopt: it was loaded since the last Tick
+    std::vector<ChangePlace> earlier_lives;  // each with its last number
+
+    bool Knows(ChangePlace place) const;
 
     uint64_t Oldest() const { return blocks.empty() ? last : blocks.front().before; }
   };
 
   void NoteFollowed(std::string_view record_key);
   void DropOldest();
+  uint64_t NewLife(std::string_view bucket);
 
   const Options options_;
   const uint64_t draw_;

@@ -62,10 +62,11 @@ std::unexpected<Error> CommandIsDamaged() {
 // Adds the siblings that `put` makes redundant, so that a repeated put does not pile them up. Only
 // a put may do that: its fresh dot survives whatever removes the earlier ones concurrently, whereas
 // two joins could each keep the sibling that the other has dropped.
-void AddEqualSiblings(const Record& record, const lattice::Sibling& put, CausalContext* replaced) {
+void AddEqualSiblings(const Record& record, const PutVerb& verb, CausalContext* replaced) {
+  const lattice::Sibling& put = verb.sibling;
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (types::IsString(sibling) && sibling.value == put.value &&
-        sibling.metadata == put.metadata &&
+        lattice::ReadAsOne(sibling.metadata, put.metadata, verb.ignores_metadata) &&
         types::ExpiryOfString(record, &sibling) <= put.expires_at) {
       replaced->Add({sibling.dot.actor, sibling.dot.counter - 1, sibling.dot.counter});
     }
@@ -79,7 +80,7 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
   if (put->seen.has_value() && !ReplacesAll(*put->seen, {}, *record)) {
     record = DecodeRecord(stored);
     if (!record.has_value()) return std::unexpected(record.error());
-    AddEqualSiblings(*record, put->sibling, &*put->seen);
+    AddEqualSiblings(*record, *put, &*put->seen);
   }
   const lattice::Dot dot = put->sibling.dot;
   const CausalContext& seen = put->seen.has_value() ? *put->seen : record->context();
@@ -344,15 +345,23 @@ std::string DigestText(std::string_view record) {
 
 Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, WallTime now,
                      std::string* reply) {
-  if (request.is_command) {
-    auto done = ReplyToCommand(before.outcomes, request.id, request.repeated, now);
-    if (!done.has_value()) return std::unexpected(done.error());
-    if (done->has_value()) *reply = **done;
-    return done->has_value();
-  }
   const auto unknown = [](std::string_view why) {
     return Fail(Code::kUnknownOutcome, fmt::format("{}; read the key before you repeat it", why));
   };
+  const auto replay = [&](const std::string& recorded) -> Result<bool> {
+    if (request.shows_key) {
+      if (recorded == DigestText(before.record)) return true;
+      return unknown("it was done, and the key has changed since");
+    }
+    if (recorded.empty()) return unknown("it was done, and its answer was too long to be kept");
+    *reply = recorded;
+    return true;
+  };
+  if (request.is_command) {
+    auto done = ReplyToCommand(before.outcomes, request.id, request.repeated, now);
+    if (!done.has_value()) return std::unexpected(done.error());
+    return done->has_value() ? replay(**done) : false;
+  }
   if (before.outcomes.empty()) {
     if (!request.repeated || IsUnwritten(before)) return false;
     return unknown("another node may have done it, and the key does not say");
@@ -366,13 +375,7 @@ Result<bool> WasDone(const EditVerb::Request& request, const Voted& before, Wall
     if (!request.repeated || is_known) return false;
     return unknown("it may have been done before the latest changes of the key");
   }
-  if (request.shows_key) {
-    if (done->reply == DigestText(before.record)) return true;
-    return unknown("it was done, and the key has changed since");
-  }
-  if (done->reply.empty()) return unknown("it was done, and its answer was too long to be kept");
-  *reply = done->reply;
-  return true;
+  return replay(done->reply);
 }
 
 std::string NoteOutcome(const EditVerb::Request& request, const Voted& before,

@@ -6,12 +6,34 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 
 namespace eddy::storage {
 
 namespace {
 
 constexpr uint32_t kOrderedLength = UINT32_MAX;
+constexpr uint32_t kRowLength = UINT32_MAX - 1;
+
+uint32_t LengthFieldOf(const RecordKey& key) {
+  if (IsOrderedBucket(key.bucket)) return kOrderedLength;
+  return IsRowKey(key.key) ? kRowLength : static_cast<uint32_t>(key.key.size());
+}
+
+uint32_t LengthFieldIn(std::string_view encoded) {
+  ByteReader reader(encoded);
+  reader.BigEndian64();
+  reader.Raw(reader.U8());
+  return reader.BigEndian32();
+}
+
+std::string BoundWithLength(uint64_t token, std::string_view bucket, uint32_t length) {
+  std::string bound = FirstKeyOf(token);
+  AppendU8(&bound, static_cast<uint8_t>(bucket.size()));
+  bound += bucket;
+  AppendBigEndian32(&bound, length);
+  return bound;
+}
 
 }  // namespace
 
@@ -28,9 +50,7 @@ std::string EncodeKey(const RecordKey& key) {
           at += count;
         };
         const uint64_t token = std::byteswap(key.token);
-        const uint32_t key_bytes = IsOrderedBucket(key.bucket)
-                                       ? kOrderedLength
-                                       : std::byteswap(static_cast<uint32_t>(key.key.size()));
+        const uint32_t key_bytes = std::byteswap(LengthFieldOf(key));
         append(&token, sizeof(token));
         *at++ = static_cast<char>(key.bucket.size());
         append(key.bucket.data(), key.bucket.size());
@@ -49,7 +69,9 @@ Result<RecordKey> DecodeKey(std::string_view encoded) {
   key.token = reader.BigEndian64();
   key.bucket = reader.Raw(reader.U8());
   const uint32_t length = reader.BigEndian32();
-  const bool is_ordered = length == kOrderedLength && IsOrderedBucket(key.bucket);
+  const bool is_ordered = length == kRowLength
+                              ? IsRowKey(reader.rest())
+                              : length == kOrderedLength && IsOrderedBucket(key.bucket);
   key.key = reader.Raw(is_ordered ? reader.rest().size() - 1 : length);
   const uint8_t kind = reader.U8();
   key.chunk = reader.rest();
@@ -108,19 +130,20 @@ uint64_t TokenOfKey(std::string_view encoded) {
   return ByteReader(encoded).BigEndian64();
 }
 
-bool IsOrderedKey(std::string_view encoded) {
-  ByteReader reader(encoded);
-  reader.BigEndian64();
-  reader.Raw(reader.U8());
-  return reader.BigEndian32() == kOrderedLength;
+bool IsOrderedKey(std::string_view encoded) { return LengthFieldIn(encoded) == kOrderedLength; }
+
+bool IsRowRecord(std::string_view encoded) { return LengthFieldIn(encoded) == kRowLength; }
+
+bool IsEntryRecord(std::string_view encoded) {
+  return IsRowRecord(encoded) && IsIndexEntry(DecodeKey(encoded).value_or(RecordKey()).key);
 }
 
 std::string OrderedBoundOf(uint64_t token, std::string_view bucket, std::string_view key) {
-  std::string bound = FirstKeyOf(token);
-  AppendU8(&bound, static_cast<uint8_t>(bucket.size()));
-  bound += bucket;
-  AppendBigEndian32(&bound, kOrderedLength);
-  return bound.append(key);
+  return BoundWithLength(token, bucket, kOrderedLength).append(key);
+}
+
+std::string RowBoundOf(uint64_t token, std::string_view bucket, std::string_view name) {
+  return BoundWithLength(token, bucket, kRowLength).append(name);
 }
 
 std::string FirstKeyOf(uint64_t token) {

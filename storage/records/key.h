@@ -10,7 +10,8 @@
 // They follow the key's own record. Whoever lists keys leaves them out; to all else they are keys.
 //
 // The keys of tables (base/ordered_bucket.h) have FF FF FF FF in place of their length, so that
-// they sort by their bytes. They have no chunks.
+// they sort by their bytes. They have no chunks. The same holds for rows and index entries
+// (base/rows/row_key.h), which have FF FF FF FE, and so follow the key whose token they share.
 #pragma once
 
 #include <cstddef>
@@ -61,12 +62,17 @@ uint64_t TokenOfKey(std::string_view encoded);
 
 // Whether it is the key of an item or an index entry. Of other bytes, anything.
 bool IsOrderedKey(std::string_view encoded);
-// For hash tables. The token, except where a whole partition key shares that.
+// Whether it is the key of a row, or of an index entry in a plain bucket.
+bool IsRowRecord(std::string_view encoded);
+bool IsEntryRecord(std::string_view encoded);
+// For hash tables. The token, except where a whole partition key or all rows of a key share that.
 inline uint64_t HashOfKey(std::string_view encoded) {
-  const bool may_be_ordered = encoded.size() > 9 && encoded[9] == '\0';
-  return may_be_ordered && IsOrderedKey(encoded) ? Hash64(encoded) : TokenOfKey(encoded);
+  const size_t length_at = encoded.size() > 9 ? size_t{9} + static_cast<uint8_t>(encoded[8]) : 9;
+  const bool shares_token = length_at < encoded.size() && encoded[length_at] == '\xff';
+  return shares_token ? Hash64(encoded) : TokenOfKey(encoded);
 }
-
+// A bound among the rows of a plain bucket: those with this token follow it from `name` on.
+std::string RowBoundOf(uint64_t token, std::string_view bucket, std::string_view name);
 // A bound in a table's bucket: the keys with this token follow it from `key` on.
 std::string OrderedBoundOf(uint64_t token, std::string_view bucket, std::string_view key);
 

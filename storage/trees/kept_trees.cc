@@ -192,7 +192,31 @@ bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, T
                         ReadSubtrees(engine, partition, trees->options().partition_bits));
 }
 
-Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
+static constexpr std::string_view kKeptChangesRow = "changes";
+
+static Status KeepChanges(Engine* engine, std::string_view changes) {
+  std::optional<std::string> row;
+  if (!changes.empty()) {
+    // It has a revision of its own, because the previous release keeps trees without touching it.
+    AppendU64(&row.emplace(), engine->Revision() + 2);  // after this row and the trees' head
+    row->append(changes);
+    SealRow(kKeptChangesRow, &*row);
+  }
+  return engine->Write({Write{Space::kMeta, std::string(kKeptChangesRow), std::move(row)}},
+                       Logging::kLogged);
+}
+
+std::string KeptChanges(Engine* engine, uint64_t revision) {
+  std::string row;
+  if (engine->Get(Space::kMeta, kKeptChangesRow, Tier::kDisk, &row) != Presence::kFound ||
+      !UnsealRow(kKeptChangesRow, &row)) {
+    return {};
+  }
+  ByteReader reader(row);
+  return reader.U64() == revision ? std::string(reader.rest()) : std::string();
+}
+
+Status KeepTrees(Engine* engine, const TreeKeeper& trees, std::string_view changes) {
   WriteBatch batch;
   size_t bytes = 0;
   for (uint32_t partition = 0; partition < trees.size(); ++partition) {
@@ -208,6 +232,7 @@ Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
     batch.clear();
     bytes = 0;
   }
+  if (Status written = KeepChanges(engine, changes); !written) return written;
   const Head head = HeadOf(trees, engine->Revision() + 1);  // that of its own row
   std::string row;
   AppendU64(&row, head.revision);

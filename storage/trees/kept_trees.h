@@ -16,6 +16,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -26,7 +28,11 @@ namespace eddy::storage {
 
 // Keeps all that `trees` knows; durable on return. Requires that it is the last to write before the
 // directory is closed. An error costs the next start some reading, and nothing else.
-[[nodiscard]] Status KeepTrees(Engine* engine, const TreeKeeper& trees);
+// `changes`: a saved ChangeLog (storage/features/change_log.h), which is valid for as long.
+[[nodiscard]] Status KeepTrees(Engine* engine, const TreeKeeper& trees,
+                               std::string_view changes = {});
+// Those `changes`, if the engine had the same `revision` at this start; otherwise empty.
+std::string KeptChanges(Engine* engine, uint64_t revision);
 
 // The revision at which KeepTrees ended; nullopt: it never did.
 std::optional<uint64_t> RevisionOfKeptTrees(Engine* engine);

@@ -42,11 +42,13 @@ Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentReq
     AppendU64(&bounds, last);
   }
   const auto spans = ToBytes(builder, bounds);
+  const auto prefix = ToBytes(builder, request.prefix);
   return flat::CreateSegmentRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
                                     request.n >> 8, end, request.descends, request.first_token,
-                                    request.last_token, request.types, spans, request.epoch);
+                                    request.last_token, request.types, spans, request.epoch, prefix,
+                                    request.with_rows, request.skips_dead);
 }
 
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
@@ -197,7 +199,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .last_token = flat.last_token(),
                         .types = flat.types(),
                         .spans = std::move(spans),
-                        .epoch = flat.epoch()};
+                        .epoch = flat.epoch(),
+                        .prefix = std::string(FromBytes(flat.prefix())),
+                        .with_rows = flat.with_rows(),
+                        .skips_dead = flat.skips_dead()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {

@@ -13,7 +13,8 @@
 //   versions  = "*" | [version ("," version)*] "*": any
 //
 // The reply is a status where the conditions hold: the key's new version, where it was written.
-// Otherwise it is a string, the version that the key has. An empty one: there is no key.
+// Otherwise it is a string, the version that the key has. An empty one: there is no key. With the
+// condition "!dot", which always holds, a space and the dot of the new value follow its version.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -95,7 +96,8 @@ void PutValueIf(const Call& call, std::string_view metadata,
   // The value is all that is there now, under the first of the fresh dots.
   const EditTerms& terms = call.key.terms();
   const lattice::Dot dot{.actor = terms.author.actor, .counter = terms.first_counter};
-  call.reply.Status(VersionOf({&dot, 1}));
+  const bool wants_dot = std::ranges::find(conditions, "!dot") != conditions.end();
+  call.reply.Status(VersionOf({&dot, 1}) + (wants_dot ? " " + lattice::DotToText(dot) : ""));
 }
 
 void RunPutIf(const Call& call) { PutValueIf(call, {}, call.words.subspan(3)); }

@@ -13,6 +13,7 @@
 #include "storage/features/voted/intent.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "wire/bodies/shared_request_id.h"
 
 namespace eddy::node {
 
@@ -65,7 +66,7 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   verb->seen = std::move(edit.seen);
   if (edit.is_blind) {
     context.counters.Add(Count::kBlindAdditions);
-    verb->terms.is_blind = true;
+    verb->terms.is_blind = coordination.is_blind = true;
     verb->patch_bytes_min = SIZE_MAX;
   }
   if (coordination.one_order) verb->request = RequestOf(context.now, coordination);
@@ -73,6 +74,10 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   node_.fences.Succeed(opened->op, id);
   operations.recent().Begin(coordination.origin.request, id,
                             {node_.lease.actor(), verb->terms.first_counter + dots - 1}, true);
+  if (RecentWrite* const recent =
+          edit.is_blind ? operations.recent().Find(coordination.origin.request) : nullptr) {
+    recent->is_blind = true;
+  }
   operations.BeginWrite(
       context, std::move(coordination),
       PutOp::Edit{*std::move(verb), (node_.no_room || lacks_room) && !edit.grows, edit.grows});
@@ -161,6 +166,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .ttl = bucket.ttl,
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
+                                   .keeps_siblings = KeepsSiblings(coordination.bucket, bucket),
                                    .writes_notes = !bucket.one_order(),
                                    .writes_receipts = true,
                                    .allows_notes = true,
@@ -176,7 +182,12 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
 std::optional<storage::EditVerb::Request> KeyWriter::RequestOf(
     Now now, const Coordination& coordination) const {
   const Origin& origin = coordination.origin;
-  if (origin.command) return RequestOfCommand(origin.command);
+  if (origin.command) {
+    storage::EditVerb::Request request = RequestOfCommand(origin.command);
+    // Redis clients ignore the context of a reply.
+    request.shows_key = coordination.shows_context && wire::IsShared(origin.command.id);
+    return request;
+  }
   if (origin.request.IsNone()) return std::nullopt;
   const Duration ago = now.monotonic - coordination.repeats_since.value_or(origin.since);
   // A client that has heard nothing for so long may have sent it to another node as well.

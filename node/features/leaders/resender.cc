@@ -6,13 +6,16 @@
 #include "node/features/leaders/hang_detector.h"
 #include "node/features/leaders/write_router.h"
 #include "ring/token.h"
+#include "wire/bodies/shared_request_id.h"
 
 namespace eddy::node {
 
 bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
                       const BucketProperties& bucket, const Quorum& quorum) const {
-  // A client that gives its requests ids resends them itself.
-  const bool has_own_id = !request.id.IsNone() && !origin.waits_since;
+  // A client that gives its requests ids resends them itself. Over HTTP that helps only where the
+  // key records the ids.
+  const bool has_own_id = !request.id.IsNone() && !origin.waits_since &&
+                          (bucket.one_order() || !wire::IsShared(request.id));
   if (has_own_id || !origin.has_client() || !request.seen.empty()) {
     return false;
   }

@@ -6,6 +6,7 @@
 #include "model/types/elements.h"
 #include "model/types/reply.h"
 #include "ring/partition.h"
+#include "ring/token.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -48,14 +49,21 @@ size_t KeysWantedIn(const RangePage::Range& range) { return range.rows_max - 1; 
 
 uint64_t ListCursorAt(uint64_t token) { return (token >> kBitsBelow) + 1; }
 
-RangePage::Range RangeOfKeys(const wire::ListAction& action, unsigned partition_bits) {
-  const uint64_t token = TokenAt(action.cursor);
+RangePage::Range RangeOfKeys(std::string_view bucket, const wire::ListAction& action,
+                             unsigned partition_bits) {
+  const bool resumes = !action.resume.empty();
+  const uint64_t token =
+      resumes ? ring::TokenOf(bucket, action.resume).value : TokenAt(action.cursor);
   const ring::PartitionId partition = ring::PartitionOf({token}, partition_bits);
   return {.kind = action.types ? RangePage::Kind::kTypedKeys : RangePage::Kind::kKeys,
-          .from = action.cursor == 0 ? storage::FirstKeyOf(0) : LeastKeyOf(token),
+          .from = resumes              ? storage::EncodeKey({token, bucket, action.resume})
+                  : action.cursor == 0 ? storage::FirstKeyOf(0)
+                                       : LeastKeyOf(token),
           .end = storage::FirstKeyAfter(ring::TokensOf(partition, partition_bits).last.value),
           .rows_max = std::min<uint32_t>(action.limit + 1, wire::kSegmentRowsMax),
-          .generation = action.generation};
+          .generation = action.generation,
+          .prefix = action.prefix,
+          .all_records = action.all_records};
 }
 
 std::optional<std::string> KeyBehindCrowdingChunks(const RangePage::Range& range,
@@ -69,7 +77,8 @@ std::optional<std::string> KeyBehindCrowdingChunks(const RangePage::Range& range
   return storage::KeyBehindChunks(storage::KeyWithoutChunk(listing->horizon));
 }
 
-std::string KeyListOf(const RangePage::Range& range, RangePage::Listing listing, WallTime now) {
+std::string KeyListOf(std::string_view bucket, const RangePage::Range& range,
+                      RangePage::Listing listing, WallTime now) {
   std::vector<RangePage::Row>& rows = listing.rows;
   if (rows.size() > KeysWantedIn(range)) {
     listing.horizon = rows[KeysWantedIn(range)].key;
@@ -77,9 +86,12 @@ std::string KeyListOf(const RangePage::Range& range, RangePage::Listing listing,
   }
   const std::string& end = listing.horizon.empty() ? range.end : listing.horizon;
   const uint64_t next = end.empty() ? 0 : ListCursorAt(storage::TokenOfKey(end));
+  const auto first_left = storage::DecodeKey(listing.horizon);
+  const bool resumes = range.all_records && first_left && first_left->bucket == bucket &&
+                       (storage::IsOrderedKey(end) || storage::IsRowRecord(end));
   std::erase_if(rows, [&](const RangePage::Row& row) {
     // Keys that share the next cursor come with the others of their kind.
-    return (next != 0 && ListCursorAt(storage::TokenOfKey(row.key)) >= next) ||
+    return (next != 0 && !resumes && ListCursorAt(storage::TokenOfKey(row.key)) >= next) ||
            IsKnownToBeDeleted(row, range.generation);
   });
   std::string keys;
@@ -91,8 +103,9 @@ std::string KeyListOf(const RangePage::Range& range, RangePage::Listing listing,
     if (!type.empty()) writer.Status(type);
     values += type.empty() ? 1U : 2U;
   }
+  if (resumes) writer.Error(first_left->key);
   std::string result;
-  types::ReplyWriter(&result).Array(values);
+  types::ReplyWriter(&result).Array(values + (resumes ? 1 : 0));
   types::ReplyWriter(&result).Integer(static_cast<int64_t>(next));
   return result.append(keys);
 }

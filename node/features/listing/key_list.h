@@ -20,12 +20,14 @@ namespace eddy::node {
 uint64_t ListCursorAt(uint64_t token);
 
 // From the cursor to the end of its partition.
-RangePage::Range RangeOfKeys(const wire::ListAction& action, unsigned partition_bits);
+RangePage::Range RangeOfKeys(std::string_view bucket, const wire::ListAction& action,
+                             unsigned partition_bits);
 // Drops the chunks from the listing. If those of one collection have filled a replica's page,
 // returns where the listing has to continue.
 std::optional<std::string> KeyBehindCrowdingChunks(const RangePage::Range& range,
                                                    RangePage::Listing* listing);
 // The result of the wire::ListAction.
-std::string KeyListOf(const RangePage::Range& range, RangePage::Listing listing, WallTime now);
+std::string KeyListOf(std::string_view bucket, const RangePage::Range& range,
+                      RangePage::Listing listing, WallTime now);
 
 }  // namespace eddy::node

@@ -4,10 +4,13 @@
 #include <iterator>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "node/anti_entropy/key_page_size.h"
 #include "node/features/listing/chunk_page.h"
 #include "node/features/listing/item_list.h"
 #include "node/features/listing/key_list.h"
+#include "node/features/listing/row_list.h"
 #include "node/inbox.h"
 #include "storage/records/key.h"
 #include "storage/trees/hash_tree.h"
@@ -29,9 +32,9 @@ PlaceMask RangePage::Lacking(PlaceMask places) const {
   const Placement& placement = coordination_.placement;
   const PlaceMask readers = PlaceBit(placement.readers) - 1;
   PlaceMask lacking = CountPlaces(places & readers) < coordination_.quorum.r ? readers : 0;
-  if (!IsOfTable()) return lacking;
+  if (!IsStrict()) return lacking;
   // What a linearizable read has shown must not vanish when pending replicas take over.
-  const bool with_pending = range_.kind == Kind::kItems && coordination_.one_order;
+  const bool with_pending = (range_.kind == Kind::kItems || IsOfRows()) && coordination_.one_order;
   for (size_t list = 0; list < (with_pending ? placement.write_sets.size() : 1); ++list) {
     const Placement::WriteSet& set = placement.write_sets[list];
     if (!placement.IsReadQuorumOf(set, places)) lacking |= set.places;
@@ -61,7 +64,7 @@ bool RangePage::AskEnough(OpContext& context) {
 void RangePage::Ask(OpContext& context, size_t place) {
   const PeerIndex peer = coordination_.placement.replicas[place];
   const bool is_typed = range_.kind == Kind::kTypedKeys;
-  const bool brings_records = (IsOfTable() || is_typed) && (with_records_ & asked_ & ~late_) == 0;
+  const bool brings_records = (IsStrict() || is_typed) && (with_records_ & asked_ & ~late_) == 0;
   if (brings_records) with_records_ |= PlaceBit(place);
   asked_ |= PlaceBit(place);
   asked_at_ = context.now.monotonic;
@@ -80,8 +83,11 @@ void RangePage::Ask(OpContext& context, size_t place) {
                 range_.kind == Kind::kChunkSummaries ? Summaries::kInstead : Summaries::kLeftOut,
             .record_bytes_max = is_typed ? kTypedRecordBytesMax : SIZE_MAX,
             .bucket = IsOfChunks() ? std::string() : coordination_.bucket,
-            .is_strict = IsOfTable(),
-            .descends = range_.descends}});
+            .is_strict = IsStrict(),
+            .descends = range_.descends,
+            .skips_rows = !IsStrict() && !range_.all_records,
+            .prefix = range_.prefix,
+            .skips_dead_at = SkipsDead() ? std::optional(context.now.wall) : std::nullopt}});
     return;
   }
   const uint64_t token = storage::TokenOfKey(range_.from);
@@ -94,8 +100,11 @@ void RangePage::Ask(OpContext& context, size_t place) {
                                .bucket = coordination_.bucket,
                                .chunks = IsOfChunks(),
                                .types = brings_records && is_typed,
-                               .epoch = coordination_.placement.epoch};
-  if (IsOfTable()) {
+                               .epoch = coordination_.placement.epoch,
+                               .prefix = range_.prefix,
+                               .with_rows = range_.all_records,
+                               .skips_dead = SkipsDead()};
+  if (IsStrict()) {
     request.end = range_.end;
     request.descends = range_.descends;
   } else if (IsOfChunks()) {
@@ -122,7 +131,7 @@ bool RangePage::OnStore(OpContext& context, storage::StoreResult result) {
   std::vector<Row> rows;
   rows.reserve(result.rows.size());
   for (storage::ScannedRow& row : result.rows) {
-    if (!row.record && IsOfTable()) {
+    if (!row.record && IsStrict()) {
       if (!storage::DecodeKey(row.key)) return Refused(context, *place, row.record.error());
       context.Check(row.key);
     }
@@ -135,7 +144,7 @@ bool RangePage::OnStore(OpContext& context, storage::StoreResult result) {
 bool RangePage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   const std::optional<size_t> place = AwaitedPlaceOf(from);
   if (!place) return false;
-  if (IsOfTable() || (late_ & PlaceBit(*place)) != 0) context.peers.Answered(from);
+  if (IsStrict() || (late_ & PlaceBit(*place)) != 0) context.peers.Answered(from);
   if (reply.error) return Refused(context, *place, *std::move(reply.error));
   const auto is_outside = [&](const std::string& key) {
     return key < range_.from || (!range_.end.empty() && key >= range_.end);
@@ -188,10 +197,11 @@ bool RangePage::Refused(OpContext& context, size_t place, Error error) {
   if (error.code == Code::kBusy) return false;
   // One that is being repaired, or cannot read its disk, is left out.
   const bool is_local =
-      error.code == Code::kUnavailable || (IsOfTable() && error.reason != Reason::kTableChanged);
+      error.code == Code::kUnavailable || (IsStrict() && error.reason != Reason::kTableChanged);
   const bool is_own = coordination_.placement.replicas[place] == kSelf;
   if (!is_local || (is_own && IsOfChunks())) return Fail(context, std::move(error));
   failed_ |= PlaceBit(place);
+  was_refused_ = true;
   return Continue(context);
 }
 
@@ -204,9 +214,9 @@ bool RangePage::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 bool RangePage::MayHedge() const {
-  // Except for tables, only this node's list has records, so the others must not finish without it.
+  // Unless the range is strict, only this node's list has records, so the others must not finish without it.
   const size_t own = coordination_.placement.PlaceOf(kSelf);
-  return IsOfTable() || own >= coordination_.placement.readers ||
+  return IsStrict() || own >= coordination_.placement.readers ||
          ((answered_ | failed_) & PlaceBit(own)) != 0;
 }
 
@@ -228,19 +238,49 @@ bool RangePage::OnTick(OpContext& context) {
   return Continue(context);
 }
 
+bool RangePage::MayAnswerAlone(const OpContext& context, PlaceMask places) const {
+  const Quorum& quorum = coordination_.quorum;
+  if (!IsOfRows() || !quorum.sloppy || coordination_.one_order || was_refused_) return false;
+  const auto fallbacks =
+      std::ranges::count_if(coordination_.placement.stand_ins,
+                            [&](PeerIndex peer) { return context.peers.Reachable(peer); });
+  const int primaries = CountPlaces(places);
+  return primaries >= std::max<int>(quorum.pr, 1) && primaries + fallbacks >= quorum.r;
+}
+
 bool RangePage::Continue(OpContext& context) {
   if (Lacking(answered_) == 0) return Finish(context);
-  if (AskEnough(context)) return false;
+  const bool has_asked_enough = AskEnough(context);
+  // A network can split without closing any connection.
+  const bool are_silent = context.now.monotonic >= asked_at_ + context.options.deadline_default / 2;
+  if ((asked_ == answered_ || are_silent) && MayAnswerAlone(context, answered_))
+    return Finish(context);
+  if (has_asked_enough || MayAnswerAlone(context, asked_)) return false;
+  if (IsOfRows()) {
+    const bool has_primary = asked_ != 0 || was_refused_;
+    return Fail(
+        context,
+        {Code::kUnavailable,
+         has_primary
+             ? fmt::format("r = {} primary replicas are needed, and too few can be reached; "
+                           "start the others, or ask for a smaller r",
+                           coordination_.quorum.r)
+             : "no primary replica can be reached, and fallback nodes hold only "
+               "recent writes; start the replicas, or try again",
+         has_primary ? Reason::kNone : Reason::kNoPrimary});
+  }
   if (IsOfChunks() && coordination_.quorum.sloppy && asked_ != 0) {
     coordination_.quorum.r = static_cast<uint8_t>(CountPlaces(asked_));
     return Continue(context);
   }
-  return Fail(context,
-              {Code::kUnavailable,
-               IsOfChunks() ? "too few replicas of a large collection can be reached to scan it; "
-                              "start the others"
-                            : "too few replicas of some of the keys can be reached; start the "
-                              "others"});
+  return Fail(
+      context,
+      {Code::kUnavailable,
+       IsOfChunks()
+           ? "too few replicas of a large collection can be reached to scan it; "
+             "start the others"
+           : "too few replicas of some of the keys can be reached; ask for r=1, or start the "
+             "others"});
 }
 
 bool RangePage::Finish(OpContext& context) {
@@ -256,7 +296,12 @@ bool RangePage::Finish(OpContext& context) {
     return true;
   }
   wire::ClientReply reply{.needed = coordination_.quorum.r, .answered = listing_.replicas};
-  if (IsOfTable()) {
+  if (IsOfRows()) {
+    auto rows = RowListOf(context, coordination_, range_, std::move(listing_));
+    if (!rows) return Fail(context, std::move(rows.error()));
+    reply.primaries = reply.answered;
+    reply.result = *std::move(rows);
+  } else if (IsOfTable()) {
     reply.result = ItemList::Encode(listing_, range_.kind, context.now.wall);
   } else if (auto from = KeyBehindCrowdingChunks(range_, &listing_)) {
     range_.from = *std::move(from);
@@ -267,7 +312,7 @@ bool RangePage::Finish(OpContext& context) {
     asked_ = answered_ = late_ = with_records_ = 0;
     return Continue(context);
   } else {
-    reply.result = KeyListOf(range_, std::move(listing_), context.now.wall);
+    reply.result = KeyListOf(coordination_.bucket, range_, std::move(listing_), context.now.wall);
   }
   Answer(context, coordination_.origin, std::move(reply));
   return true;

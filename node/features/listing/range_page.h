@@ -1,6 +1,6 @@
 // A page of a range of rows in one partition, as a read quorum holds them. It serves
-// the keys of a bucket (key_list.h), the chunks of a collection (chunk_page.h) and the items of a
-// table (item_list.h).
+// the keys of a bucket (key_list.h), the chunks of a collection (chunk_page.h), the items of a
+// table (item_list.h) and the rows of a key (row_list.h).
 //
 //   one replica lists records, the others digests ─▶ the rows that any of them has, as far as the
 //                                                    shortest list goes
@@ -33,7 +33,10 @@ class RangePage {
     kChunkSummaries,
     kItems,
     kEntries,
-    kRecords
+    kRecords,
+    kRows,
+    // Unlike rows, they are listed with their tombstones (server/api/rows/index_reader.h).
+    kRowEntries,
   };
   // Bounds as in storage::ScanVerb.
   struct Range {
@@ -43,7 +46,10 @@ class RangePage {
     uint32_t rows_max = wire::kSegmentRowsMax;  // of each replica's list
     bool descends = false;
     bool asks_everyone = false;
-    uint64_t generation = 0;  // as in wire::ListAction
+    uint64_t generation = 0;   // as in wire::ListAction
+    std::string prefix = {};   // likewise
+    bool all_records = false;  // likewise
+    bool values = true;        // as in wire::RangeAction
   };
   struct Row {
     std::string key;
@@ -75,6 +81,14 @@ class RangePage {
   }
   bool MakesChunkPage() const { return IsOfChunks() || range_.kind == Kind::kRecords; }
   bool IsOfTable() const { return range_.kind == Kind::kItems || range_.kind == Kind::kEntries; }
+  bool IsOfRows() const { return range_.kind == Kind::kRows || range_.kind == Kind::kRowEntries; }
+  // Whether replicas list exactly the range, and one of them sends its records.
+  bool IsStrict() const { return IsOfTable() || IsOfRows(); }
+  // A replica that omits a row disagrees with one that lists it, so that tombstones need not travel.
+  bool SkipsDead() const { return range_.kind == Kind::kRows && !coordination_.one_order; }
+  // Whether these primary replicas may answer for a quorum, because fallback nodes would make up
+  // the rest of it for a read of one key. They have every row that was written on this side.
+  bool MayAnswerAlone(const OpContext& context, PlaceMask places) const;
   bool Precedes(const std::string& a, const std::string& b) const {
     return range_.descends ? b < a : a < b;
   }
@@ -104,6 +118,7 @@ class RangePage {
   PlaceMask answered_ = 0;
   PlaceMask failed_ = 0;
   PlaceMask with_records_ = 0;
+  bool was_refused_ = false;  // by a replica that is damaged, or knows a newer layout
   MonotonicTime asked_at_;
   Listing listing_;
   size_t earlier_rows_ = 0;  // of `listing_`: from an earlier round, and final

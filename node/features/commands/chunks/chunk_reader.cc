@@ -169,6 +169,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .ttl = properties.ttl,
                          .random = node_.random.Next(),
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
+                         .keeps_siblings = KeepsSiblings(run.coordination().bucket, properties),
                          .writes_notes = !properties.one_order(),
                          .allows_notes = true,
                          .marks_removals = run.coordination().logged};

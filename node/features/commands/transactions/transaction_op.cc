@@ -15,6 +15,7 @@
 #include "storage/features/voted/chunk_log.h"
 #include "storage/features/voted/outcomes.h"
 #include "storage/records/key.h"
+#include "wire/bodies/shared_request_id.h"
 
 namespace eddy::node {
 
@@ -190,11 +191,12 @@ KeyTrial* TransactionOp::TrialOf(std::string_view name) {
 void TransactionOp::Ran(const std::map<std::string, std::string>& words, ProgramOutput output) {
   output_ = std::move(output);
   for (const auto& [name, of_key] : words) keys_[places_.at(name)].words = of_key;
-  // The first key records the outcome of a command. One that was resent needs that even if it
-  // writes nothing now, because its first try may have.
+  // The first key records the outcome of a command. One that may have been resent needs that even
+  // if it writes nothing now, because its first try may have.
   const auto commands = Commands();
-  expects_writes_ =
-      !words.empty() || std::ranges::any_of(commands, &storage::HoldWords::Command::repeated);
+  expects_writes_ = !words.empty() || std::ranges::any_of(commands, [](const auto& command) {
+    return command.repeated || wire::IsShared(command.id);
+  });
   if (!expects_writes_) return Enter(Phase::kLookingAgain);
   if (!commands.empty() && keys_.front().words.empty()) keys_.front().words = types::PackEdits({});
   Enter(made_ == Step::kDone ? Phase::kHolding : Phase::kMaking);

@@ -16,6 +16,7 @@
 #include "storage/features/voted/intent.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "wire/bodies/shared_request_id.h"
 
 namespace eddy::node {
 
@@ -387,7 +388,12 @@ void Transactions::Answer(OpContext& context, TransactionOp& transaction,
     if (committed) context.effects.published.push_back(std::move(publication));
   }
   const Origin& origin = transaction.coordination().origin;
-  node_.operations.recent().End(origin.request, transaction.id(), reply);
+  if (wire::IsShared(origin.command.id) && !reply.error) {
+    // Its first key has the reply, which may be too large to be kept here.
+    node_.operations.recent().Forget(origin.request);
+  } else {
+    node_.operations.recent().End(origin.request, transaction.id(), reply);
+  }
   AnswerAndCount(context, origin, wire::ClientReply(reply));
 }
 
