@@ -71,6 +71,10 @@ eddy_library(eddy_changes
   LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
 
 # Likewise.
+eddy_library(eddy_rows
+  SOURCES api/rows/command_attempts.cc api/rows/index_reader.cc api/rows/index_writer.cc api/rows/page_builder.cc
+          api/rows/row_ranges.cc api/rows/row_service.cc
+  LINKS eddy_base eddy_storage eddy_wire eddy_node fmt::fmt)
 eddy_library(eddy_route_policy SOURCES peers/route_policy.cc peers/tcp_loss.cc peers/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
@@ -120,6 +124,9 @@ eddy_library(eddy_server
           config/database_guards.cc config/service_variables.cc
           api/http/http_admin.cc api/http/http_changes.cc api/http/http_conditions.cc api/http/http_browser.cc api/http/http_door.cc
           api/http/http_hosts.cc api/http/http_items.cc api/http/http_json.cc api/http/http_keys.cc api/http/http_kv.cc api/http/http_metadata.cc
+          api/http/http_request_id.cc
+          api/http/data/batch_call.cc api/http/data/batch_run.cc api/http/data/command_call.cc api/http/data/data_api.cc
+          api/http/data/frames.cc api/http/data/range_call.cc api/http/data/shown_key.cc
           api/http/http_message.cc
           api/http/http_page.cc api/http/http_test_cluster.cc api/http/http_tables.cc api/http/http_transaction.cc
           peers/fault_gate.cc peers/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc
@@ -134,7 +141,7 @@ eddy_library(eddy_server
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/metrics/request_history.cc
           memory/memory_governor.cc
           net/connection_batch.cc net/socket_batch.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_rows eddy_tables eddy_dynamodb eddy_tls eddy_page
         PkgConfig::UV PkgConfig::URING eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 

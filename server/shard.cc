@@ -18,6 +18,7 @@
 #include "server/evictions.h"
 #include "server/memory/allocator.h"
 #include "server/monitor/metrics/process_figures.h"
+#include "storage/trees/kept_trees.h"
 
 namespace eddy::server {
 
@@ -83,6 +84,12 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   return options;
 }
 
+storage::ChangeLog ChangesOf(const Shard::Setting& setting, uint64_t revision, uint64_t draw) {
+  storage::ChangeLog changes({.bytes_max = setting.memory->changes}, draw);
+  changes.Load(storage::KeptChanges(setting.engine, revision));
+  return changes;
+}
+
 storage::Identity WithTrees(storage::Identity identity, storage::TreeJournal* journal,
                             uint64_t revision) {
   identity.trees = journal->Resume(revision);
@@ -120,7 +127,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
                               .keep_large_buffers = KeepLargeBuffers}),
       trees_(TreesOf(buckets_, partition_bits, plan_)),
       tree_journal_(setting.engine, &trees_, {}),
-      changes_({.bytes_max = plan_.changes}, random.Next()),
+      changes_(ChangesOf(setting, revision, random.Next())),
       store_(setting.loop, setting.engine,
              MakeStore(setting, &trees_, &tree_journal_, &changes_, &sizes_, identity),
              StoreRunnerOptions{.reader_threads = static_cast<unsigned>(config_.reader_threads),

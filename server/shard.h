@@ -150,6 +150,7 @@ class Shard final : AdmissionStage::Host {
   const storage::TreeKeeper& trees() const { return trees_; }
   // What the store has changed, for those who follow.
   storage::ChangeLog& changes() { return changes_; }
+  const storage::ChangeLog& changes() const { return changes_; }
   const Latencies& latencies() const { return latencies_; }
   const BucketRequests& bucket_requests() const { return bucket_requests_; }
   const SlowOperations& slow() const { return slow_; }

@@ -119,6 +119,7 @@ constexpr std::array kTable = {
               {{kBucketArgument,
                 kKeyArgument,
                 {"prefix_base64", ArgumentKind::kBytes},
+                {"rows", ArgumentKind::kOther},
                 {"since"},
                 {"wait_ms", ArgumentKind::kNumber}}}},
     AdminCall{"cluster.cancel",

@@ -59,7 +59,7 @@ struct AdminCall {
   AdminHandler handler = {};
   bool changes;  // something; others only look
   std::string_view text;
-  std::array<AdminArgument, 5> taken = {};
+  std::array<AdminArgument, 6> taken = {};
   Reveals reveals = Reveals::kNothing;
 
   std::span<const AdminArgument> arguments() const;

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <random>
 #include <string>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/random.h"
 #include "ring/token.h"
 #include "server/admin/admin_router.h"
 #include "server/api/dynamodb/tables/restored_items.h"
@@ -16,6 +18,7 @@
 #include "server/api/redis/control/resp_cluster.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/resp_revocation.h"
+#include "server/api/rows/row_service.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/seed.h"
 #include "server/monitor/monitor.h"
@@ -23,6 +26,7 @@
 #include "server/peers/peer_network.h"
 #include "storage/identity.h"
 #include "wire/port_switch.h"
+#include "wire/releases.h"
 
 namespace eddy::server {
 
@@ -55,8 +59,10 @@ bool HasSentinelNames(const wire::Publication& publication) {
 }  // namespace
 
 // Labels each request with the port on which it arrived, for the slow log and for traces.
-class Listeners::PortFront final : public Front {
+class Listeners::PortFront final : public Front, RowHost {
  public:
+  using Done = Front::Done;
+
   // nullopt: the node's own requests. They count as native, and are not timed.
   PortFront(Listeners* listeners, std::optional<Door> door)
       : listeners_(*listeners),
@@ -68,9 +74,16 @@ class Listeners::PortFront final : public Front {
     if (request.restore_run != 0 && door_ == Door::kNative &&
         ServeRestoredItems(backend_.tables, &request, &done))
       return;
+    if (rows_.Takes(request)) return rows_.Submit(std::move(request), std::move(done));
+    SubmitToNode(std::move(request), std::move(done));
+  }
+  void SubmitToNode(wire::ClientRequest&& request, Done done) override {
     done = listeners_.key_watch_.Watch(request, std::move(done));
     backend_.shard->Submit(std::move(request), std::move(done), door_);
   }
+  const node::BucketTable& buckets() override { return backend_.shard->buckets(); }
+  uint32_t common_format() override { return listeners_.view_.common_format; }
+  uint64_t Draw() override { return random_.Next(); }
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override {
     return backend_.shard->Block(std::move(request), wait_max, std::move(done));
   }
@@ -198,6 +211,8 @@ class Listeners::PortFront final : public Front {
   const Backend& backend_;
   const Door door_;
   const bool timed_;
+  Random random_{uint64_t{std::random_device()()} << 32 | std::random_device()()};
+  RowService rows_{this};
 };
 
 Listeners::Listeners(const ProcessContext& context, Options options)
@@ -401,16 +416,26 @@ void Listeners::Serve(const Backend& backend) {
   key_watch_.Start(backend.shard->node().id());
   const HttpHosts hosts = HostsOfHttp(context_.config);
   const bool checks_host = context_.config.check_host || !options_.exposure->beyond_machine();
-  http_.emplace(http_front_.get(),
-                HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
-                            .authority = options_.authority,
-                            .followers = &backend.admin->change_hub(),
-                            .hosts = checks_host ? std::optional(hosts) : std::nullopt,
-                            .hosts_of_orders = hosts,
-                            .tables = backend.tables,
-                            .cors_origins = SplitNames(context_.config.cors_origins),
-                            .identity = &native_.hello(),
-                            .is_test_cluster = context_.config.fault_injection});
+  const auto is_linearizable = [shard = backend.shard](std::string_view bucket) {
+    return shard->buckets().Find(bucket).one_order();
+  };
+  const auto knows_request_ids = [this] { return view_.common_format >= wire::kFormatOfRows; };
+  http_.emplace(
+      http_front_.get(),
+      HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
+                  .authority = options_.authority,
+                  .followers = &backend.admin->change_hub(),
+                  .hosts = checks_host ? std::optional(hosts) : std::nullopt,
+                  .hosts_of_orders = hosts,
+                  .tables = backend.tables,
+                  .cors_origins = SplitNames(context_.config.cors_origins),
+                  .identity = &native_.hello(),
+                  .is_test_cluster = context_.config.fault_injection,
+                  .is_linearizable = is_linearizable,
+                  .knows_request_ids = knows_request_ids,
+                  .admit_reply = [this, shard = backend.shard](ReplyMemory::Admitted admitted) {
+                    shard->admission().AdmitReply(context_.monotonic(), std::move(admitted));
+                  }});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {

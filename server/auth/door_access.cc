@@ -119,6 +119,19 @@ Status MayAsk(const wire::ClientRequest& request) {
       "newer");
 }
 
+Status MayUseRange(Authority* authority, const Caller& caller, const wire::ClientRequest& request,
+                   wire::RangeAction::Kind kind) {
+  using Kind = wire::RangeAction::Kind;
+  const bool is_of_index = kind == Kind::kLookUp || kind == Kind::kRepair;
+  const access::KeyUse use{request.bucket, request.key,
+                           request.IsWrite() ? access::Touch::kWrites : access::Touch::kReads,
+                           is_of_index};
+  const access::Command& command = kind == Kind::kRepair   ? kPut
+                                   : kind == Kind::kDelete ? kDelete
+                                                           : kGet;
+  return authority->Check(caller, {.command = command, .keys = {&use, 1}});
+}
+
 // It shows no more than what each node says of itself to everybody.
 bool IsPublicCall(std::string_view call) {
   return call == "cluster.status" || call == "buckets.rules";
@@ -237,6 +250,9 @@ Status MayRequest(Authority* authority, std::string_view user, const wire::Clien
   }
   if (std::holds_alternative<wire::ListAction>(request.action)) {
     return MayListKeys(authority, user, request.bucket, from);
+  }
+  if (const auto* range = std::get_if<wire::RangeAction>(&request.action)) {
+    return MayUseRange(authority, {user, from}, request, range->kind);
   }
   if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
     // Each step by itself.

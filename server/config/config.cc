@@ -14,6 +14,7 @@
 #include "server/config/background_rate.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
+#include "server/insight/settings/bucket_indexes.h"
 
 namespace eddy::server {
 
@@ -208,6 +209,29 @@ Field SwitchField(std::string_view key, bool* target) {
           [target]() -> nlohmann::ordered_json { return *target; }};
 }
 
+Field MetadataField(std::string_view key, std::optional<bool>* target) {
+  return {key, "true or false",
+          [target](const toml::node& node) {
+            const auto value = node.value_exact<bool>();
+            if (value) *target = value;
+            return value.has_value();
+          },
+          [target]() -> nlohmann::ordered_json { return target->value_or(true); }};
+}
+
+Field IndexesField(std::string_view key, std::map<std::string, bool, std::less<>>* target) {
+  return {key,
+          "names in small letters, each once and perhaps with :ordered, such as "
+          "\"email,created:ordered\"",
+          [target](const toml::node& given) {
+            const auto text = given.value_exact<std::string>();
+            const auto indexes = text ? insight::ParseIndexes(*text) : std::nullopt;
+            if (indexes) *target = *indexes;
+            return indexes.has_value();
+          },
+          [target] { return insight::FormatIndexes(*target); }};
+}
+
 void CheckAnnouncement(const Config& config, std::vector<ConfigError>* errors) {
   const std::string& host = config.announce.host;
   const bool is_host = std::ranges::all_of(host, [](unsigned char c) {
@@ -274,7 +298,8 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       ChoiceField("failover", kFailovers, &bucket->failover),
       NumberField("w_regions", 1, ring::kRegionsMax, &bucket->w_regions),
       SwitchField("point_in_time", &bucket->point_in_time),
-      SwitchField("metadata", &bucket->metadata),
+      MetadataField("metadata", &bucket->metadata),
+      IndexesField("indexes", &bucket->indexes),
   };
 }
 

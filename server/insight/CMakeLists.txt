@@ -4,7 +4,7 @@ eddy_library(eddy_insight
   SOURCES cluster_view.cc keys/collection_json.cc keys/element_differences.cc keys/explain.cc verdict/health.cc keys/key_loads.cc
           keys/key_verdict.cc keys/key_version.cc repair.cc request_times.cc verdict/safety.cc staleness.cc tasks.cc keys/trace.cc
           keys/transaction_json.cc keys/vector_clocks.cc transfers.cc events.cc
-          keys/key_walk.cc keys/hidden_names.cc settings/leaders.cc verdict/recovery_window.cc stream_health.cc
+          keys/key_walk.cc keys/key_command.cc keys/hidden_names.cc settings/leaders.cc verdict/recovery_window.cc stream_health.cc
           verdict/bucket_names.cc verdict/region_risks.cc verdict/regions.cc verdict/restore_verdict.cc settings/restores.cc
           verdict/safe_stop.cc verdict/upgrade.cc
           verdict/bucket_health.cc verdict/bucket_rules.cc verdict/cluster_verdict.cc verdict/liveness.cc settings/lost_buckets.cc

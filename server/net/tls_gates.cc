@@ -88,6 +88,7 @@ Status TlsGates::Load(const Config& config, LogSink* log) {
   http_ = {.context = clients,
            .required = required,
            .refusal = fmt::format("HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2\r\n"
+                                  "X-Eddy-Reply: node\r\n"
                                   "Connection: close\r\nContent-Length: {}\r\n\r\n{}\n",
                                   kSpeakTls.size() + 1, kSpeakTls)};
   return {};

@@ -176,7 +176,8 @@ bool DataDirectory::Release(const Shard& shard, std::string expiries, bool out_o
     return false;
   }
   // On a full disk the trees would take space that is reserved for deletes.
-  const auto kept = out_of_space ? Status() : storage::KeepTrees(engine(), shard.trees());
+  const auto kept =
+      out_of_space ? Status() : storage::KeepTrees(engine(), shard.trees(), shard.changes().Save());
   if (!kept) {
     log.Log(LogLevel::kWarning,
             fmt::format("the Merkle trees could not be saved ({}): the next start rebuilds them",

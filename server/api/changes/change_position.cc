@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/limits.h"
 #include "base/text/base64.h"
 
 namespace eddy::server {
@@ -20,8 +21,10 @@ uint64_t PositionChecksum(std::string_view bytes, std::string_view bucket) {
 std::string ChangePositionToText(const ChangePosition& position, std::string_view bucket) {
   std::string bytes;
   AppendU8(&bytes, kPositionVersion);
-  AppendU8(&bytes, position.listed ? 1 : 0);
+  const bool resumes = position.listed && !position.resume.empty();
+  AppendU8(&bytes, resumes ? 2 : position.listed ? 1 : 0);
   if (position.listed) AppendVarint(&bytes, *position.listed);
+  if (resumes) AppendBytes(&bytes, position.resume);
   AppendVarint(&bytes, position.members.size());
   for (const auto& [id, member] : position.members) {
     AppendBigEndian64(&bytes, id.high);
@@ -49,7 +52,10 @@ Result<ChangePosition> ChangePositionFromText(std::string_view text, std::string
   ByteReader reader(checked);
   if (reader.U8() != kPositionVersion) return wrong();
   ChangePosition position;
-  if (reader.U8() != 0) position.listed = reader.Varint();
+  const uint8_t lists = reader.U8();
+  if (lists >= 1) position.listed = reader.Varint();
+  if (lists >= 2) position.resume = reader.Bytes();
+  if (lists >= 2 && !CheckKey(bucket, position.resume)) return wrong();
   const uint64_t count = reader.Varint();
   if (count > kPositionMembersMax) return wrong();
   for (uint64_t i = 0; i < count && reader.ok(); ++i) {

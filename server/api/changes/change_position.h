@@ -30,6 +30,7 @@ struct ChangePosition {
   std::map<NodeId, Member> members;
   // Set: the keys are being listed, and have come to this cursor (wire::ListAction).
   std::optional<uint64_t> listed;
+  std::string resume = {};  // likewise
 
   friend bool operator==(const ChangePosition&, const ChangePosition&) = default;
 };
@@ -37,12 +38,12 @@ struct ChangePosition {
 // From the beginning: all keys, and then what changes.
 inline constexpr std::string_view kFromTheBeginning = "0";
 
-// position = version(u8, = 1) lists(u8, 0 or 1) cursor(varint)? member-count(varint) member*
-//            checksum
+// position = version(u8, = 1) lists(u8, 0 to 2) cursor(varint)? resume(bytes)?
+//            member-count(varint) member* checksum
 // member   = node(id) life(u64) number(varint) forgot(u8, 0 or 1)
 //
-// as base64url. The cursor is there while the keys are listed. Members ascend. The checksum is a
-// u64, seeded by the bucket.
+// as base64url. The cursor is there from lists = 1 on, and resume with 2. Members ascend. The
+// checksum is a u64, seeded by the bucket.
 std::string ChangePositionToText(const ChangePosition& position, std::string_view bucket);
 // kInvalidArgument, saying what to do, for what is no position of this bucket.
 [[nodiscard]] Result<ChangePosition> ChangePositionFromText(std::string_view text,

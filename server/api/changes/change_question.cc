@@ -45,8 +45,10 @@ Result<storage::ChangesWanted> WantedIn(const Json& object) {
   for (const auto* each : {&bucket, &key, &prefix}) {
     if (!*each) return std::unexpected(each->error());
   }
-  return storage::ChangesWanted{
-      .bucket = *std::move(bucket), .key = *std::move(key), .prefix = *std::move(prefix)};
+  return storage::ChangesWanted{.bucket = *std::move(bucket),
+                                .key = *std::move(key),
+                                .prefix = *std::move(prefix),
+                                .rows = FlagIn(object, "rows")};
 }
 
 }  // namespace
@@ -59,6 +61,7 @@ wire::AdminRequest ChangeQuestionToAdmin(const ChangeQuestion& question) {
   if (!wanted.prefix.empty()) {
     json["prefix_base64"] = EncodeBase64(wanted.prefix, Base64::kStandard);
   }
+  if (wanted.rows) json["rows"] = true;
   if (question.after) {
     json["life"] = question.after->life;
     json["number"] = question.after->number;

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/ordered_bucket.h"
+
 namespace eddy::server {
 
 namespace {
@@ -32,8 +34,9 @@ ChangeTail::ChangeTail(storage::ChangesWanted wanted, std::optional<ChangePositi
   }
   behind_ = *std::move(since);
   cursor_ = behind_.listed;
-  announces_listing_ = cursor_ == uint64_t{0} && wanted_.key.empty();
-  if (cursor_ && !wanted_.key.empty()) {
+  resume_ = behind_.resume;
+  announces_listing_ = cursor_ == uint64_t{0} && !wanted_.IsOneRecord();
+  if (cursor_ && wanted_.IsOneRecord()) {
     // There is nothing to list of one key.
     cursor_.reset();
     behind_.listed.reset();
@@ -62,7 +65,7 @@ void ChangeTail::Forgot(Source* source, MonotonicTime now) {
   source->forgot_at = now;
   source->equal_at.reset();
   // To read one key once more is less than to count.
-  if (!wanted_.key.empty()) noted_.insert(wanted_.key);
+  if (wanted_.IsOneRecord()) noted_.insert(wanted_.key);
 }
 
 void ChangeTail::ForgetWhatIsMended() {
@@ -153,8 +156,9 @@ void ChangeTail::Note(const std::string& key, MonotonicTime now) {
 void ChangeTail::BeginListing() {
   std::erase_if(sources_, [](const auto& each) { return !each.second.is_member; });
   for (auto& [id, source] : sources_) source.forgot = false;
-  if (!wanted_.key.empty()) return;
+  if (wanted_.IsOneRecord()) return;
   cursor_ = 0;
+  resume_.clear();
   ++listings_;
   listed_.clear();
   page_listed_ = false;
@@ -166,8 +170,15 @@ std::optional<wire::ClientRequest> ChangeTail::List(MonotonicTime now) {
     return std::nullopt;
   }
   listing_asked_in_ = listings_;
-  walk_.emplace(insight::KeyWalk::Options{.bucket = wanted_.bucket, .count = kListLimit},
-                insight::KeyWalk::Partitions{.range = {.begin = *cursor_}});
+  insight::CursorRange range;
+  if (!wanted_.key.empty()) range = insight::CursorRange::OfKey(wanted_.bucket, wanted_.key);
+  range.begin = std::max(range.begin, *cursor_);
+  walk_.emplace(
+      insight::KeyWalk::Options{.bucket = wanted_.bucket,
+                                .count = kListLimit,
+                                .prefix = wanted_.key.empty() ? wanted_.prefix : wanted_.key,
+                                .with_rows = wanted_.rows || IsOrderedBucket(wanted_.bucket)},
+      insight::KeyWalk::Partitions{.range = range, .resume = resume_});
   std::vector<wire::ClientRequest> requests = walk_->Next();
   if (!requests.empty()) return std::move(requests.front());
   // The position that the subscriber gave lies behind all keys of the bucket.
@@ -189,6 +200,7 @@ void ChangeTail::TakeListed(const wire::ClientReply& reply, MonotonicTime now) {
     if (wanted_.Holds(found.key.key)) listed_.push_back(std::move(found.key.key));
   }
   cursor_ = walk->cursor().value_or(0);
+  resume_ = walk->resume();
   page_listed_ = *cursor_ == 0 || listed_.size() >= kListedPage;
 }
 
@@ -197,6 +209,11 @@ void ChangeTail::CommitPlaces() {
   for (const auto& [id, source] : sources_) {
     if (source.place) behind_.members[id] = {.place = *source.place, .forgot = source.forgot};
   }
+}
+
+void ChangeTail::CommitCursor() {
+  behind_.listed = cursor_;
+  behind_.resume = cursor_ ? resume_ : std::string();
 }
 
 bool ChangeTail::HasNotes(MonotonicTime now) const {
@@ -234,7 +251,7 @@ ChangePage ChangeTail::TakeAll() {
   listed_.clear();
   if (page.listing_ended) cursor_.reset();
   CommitPlaces();
-  behind_.listed = cursor_;
+  CommitCursor();
   page.behind = behind_;
   return page;
 }
@@ -248,7 +265,10 @@ std::optional<ChangePage> ChangeTail::Next(MonotonicTime now) {
     noted_.clear();
     CommitPlaces();
     page.listing_begins = announces;
-    if (announces) behind_.listed = 0;
+    if (announces) {
+      behind_.listed = 0;
+      behind_.resume.clear();
+    }
     announces_listing_ = false;
     listed_last_ = false;
   } else if (page_listed_) {
@@ -256,7 +276,7 @@ std::optional<ChangePage> ChangeTail::Next(MonotonicTime now) {
     page_listed_ = false;
     page.listing_ended = *cursor_ == 0;
     if (page.listing_ended) cursor_.reset();
-    behind_.listed = cursor_;
+    CommitCursor();
     listed_last_ = true;
   } else {
     return std::nullopt;

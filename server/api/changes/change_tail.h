@@ -133,6 +133,7 @@ class ChangeTail {
   bool HasNotes(MonotonicTime now) const;
   void BeginListing();
   void CommitPlaces();
+  void CommitCursor();
 
   const storage::ChangesWanted wanted_;
   const std::chrono::milliseconds hold_;
@@ -152,6 +153,7 @@ class ChangeTail {
   // The listing: as far as it was asked for, while it goes on; what it has found and nobody has
   // taken; whether that is worth a page.
   std::optional<uint64_t> cursor_;
+  std::string resume_;  // beside the cursor
   std::vector<std::string> listed_;
   bool page_listed_ = false;
   std::optional<insight::KeyWalk> walk_;  // for the page that was asked for

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/hash.h"
+#include "server/api/http/data/shown_key.h"
 #include "server/api/http/http_items.h"
 #include "server/api/http/http_json.h"
 #include "server/api/http/http_kv.h"
@@ -44,7 +45,7 @@ std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request
     return wrong("the path is /changes/BUCKET, percent-encoded; ?key= or ?prefix= choose keys");
   }
   const auto parameters = table ? ReadQueryPairs(request, {"since"})
-                                : ReadQueryPairs(request, {"key", "prefix", "since"});
+                                : ReadQueryPairs(request, {"key", "prefix", "since", "rows"});
   if (!parameters) return wrong(parameters.error().text);
   ChangesCall call{.wanted = {.bucket = table ? table->Bucket() : *std::move(bucket)},
                    .since = {},
@@ -53,6 +54,9 @@ std::expected<ChangesCall, HttpReply> ReadChangesCall(const HttpRequest& request
   for (const auto& [parameter, text] : *parameters) {
     if (parameter == "since") {
       since = text;
+    } else if (parameter == "rows") {
+      if (text != "true" && text != "false") return wrong("rows: expected true or false");
+      call.wanted.rows = text == "true";
     } else {
       (parameter == "key" ? call.wanted.key : call.wanted.prefix) = text;
     }
@@ -78,6 +82,7 @@ Result<std::unique_ptr<EventStream>> EventStream::Open(Setting setting, ChangesC
   std::unique_ptr<EventStream> stream(new EventStream(std::move(setting)));
   stream->bucket_ = call.wanted.bucket;
   stream->table_ = std::move(call.table);
+  stream->is_resumed_ = call.since && call.since->listed.value_or(0) != 0;
   const auto follower = hub->Follow(std::move(call.wanted), std::move(call.since),
                                     [self = stream.get()](Now now) { self->Look(now); });
   if (!follower) return std::unexpected(follower.error());
@@ -128,7 +133,7 @@ void EventStream::Begin(Now now) {
   // Its end is that of the connection. A proxy is to pass on each event as it comes.
   setting_.outlet->out()->append(
       "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nCache-Control: no-store\r\n"
-      "Connection: close\r\nX-Accel-Buffering: no\r\n");
+      "Connection: close\r\nX-Accel-Buffering: no\r\nX-Eddy-Reply: node\r\n");
   if (!setting_.date.empty()) {
     setting_.outlet->out()->append(fmt::format("Date: {}\r\n", setting_.date));
   }
@@ -143,6 +148,7 @@ void EventStream::Begin(Now now) {
 void EventStream::TakePage(ChangePage page) {
   if (page.listing_begins) {
     Send(EventText("listing", nlohmann::ordered_json::object()));
+    is_resumed_ = false;
     // Each key comes, changed or not.
     std::ranges::fill(sent_, 0);
   }
@@ -171,8 +177,10 @@ void EventStream::ReadOn() {
 std::string EventStream::EventOf(const std::string& key, const wire::ClientReply& reply) const {
   if (table_) return fmt::format("data: {}\n", ItemEventData(*table_, key, reply));
   nlohmann::ordered_json data = nlohmann::ordered_json::object();
-  SetBytesInJson("key", key, &data);
-  data.update(ShownJson(reply, now_.wall, kValuesBytesMax));
+  SetKeyInJson(key, &data);
+  ReplyDocument document(/*has_frames=*/false);
+  SetShownKey(reply, {.all = true, .with_values = ShownBytesOf(reply) <= kValuesBytesMax},
+              now_.wall, &document, &data);
   return EventText({}, data);
 }
 
@@ -201,7 +209,9 @@ void EventStream::Settle() {
   // Whoever goes on from there must not miss those.
   if (!again_.empty()) return Send({});
   if (std::exchange(all_listed_, false)) {
-    Send(EventText("listed", nlohmann::ordered_json::object()));
+    nlohmann::ordered_json data = nlohmann::ordered_json::object();
+    if (is_resumed_) data["resumed"] = true;
+    Send(EventText("listed", data));
   }
   if (held_.empty()) return;
   position_told_ = ChangePositionToText(behind_, bucket());

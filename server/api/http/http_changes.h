@@ -92,6 +92,7 @@ class EventStream {
   size_t reading_ = 0;
   std::map<std::string, MonotonicTime> again_;  // when
   bool all_listed_ = false;                     // and not said yet
+  bool is_resumed_ = false;                     // the listing under way began in an earlier stream
   std::string held_;                            // the last event, which may get the page's position
   ChangePosition behind_;
   std::string position_told_;

@@ -28,10 +28,9 @@ std::string_view WithoutSpaceBefore(std::string_view text) {
 }
 
 // All headers of this name as one list of versions; nullopt: there is none. Tags that are not ours
-// are left out, since they match nothing. Of weak ones, which do not promise the same bytes, only
-// `takes_weak` says that they count.
-Result<std::optional<std::string>> ReadTags(const HttpRequest& request, std::string_view header,
-                                            bool takes_weak) {
+// are left out, since they match nothing. Weak ones count, although RFC 9110 has them fail If-Match:
+// a proxy that compresses a value weakens its tag, which still names the stored version.
+Result<std::optional<std::string>> ReadTags(const HttpRequest& request, std::string_view header) {
   std::optional<std::string> versions;
   for (const auto& [name, value] : request.headers) {
     if (name != header) continue;
@@ -42,15 +41,14 @@ Result<std::optional<std::string>> ReadTags(const HttpRequest& request, std::str
       continue;
     }
     while (!rest.empty()) {
-      const bool is_weak = rest.starts_with("W/");
-      if (is_weak) rest.remove_prefix(2);
+      if (rest.starts_with("W/")) rest.remove_prefix(2);
       const size_t end = rest.starts_with('"') ? rest.find('"', 1) : std::string_view::npos;
       if (end == std::string_view::npos) {
         return Fail(Code::kInvalidArgument,
                     fmt::format("{} takes * or the ETag of a GET, with its quotes", header));
       }
       const std::string_view tag = rest.substr(1, end - 1);
-      if (IsVersion(tag) && (takes_weak || !is_weak) && *versions != "*") {
+      if (IsVersion(tag) && *versions != "*") {
         if (!versions->empty()) *versions += ',';
         *versions += tag;
       }
@@ -64,12 +62,25 @@ Result<std::optional<std::string>> ReadTags(const HttpRequest& request, std::str
 
 Result<HttpConditions> HttpConditions::Of(const HttpRequest& request) {
   HttpConditions conditions;
-  auto match = ReadTags(request, "if-match", false);
+  auto match = ReadTags(request, "if-match");
   if (!match) return std::unexpected(match.error());
-  auto none_match = ReadTags(request, "if-none-match", true);
+  auto none_match = ReadTags(request, "if-none-match");
   if (!none_match) return std::unexpected(none_match.error());
   conditions.match_ = *std::move(match);
   conditions.none_match_ = *std::move(none_match);
+  return conditions;
+}
+
+Result<HttpConditions> HttpConditions::OfVersions(std::optional<std::string> match,
+                                                  std::optional<std::string> none_match) {
+  for (const auto& version : {match, none_match}) {
+    if (version && *version != "*" && !IsVersion(*version)) {
+      return Fail(Code::kInvalidArgument, "a condition takes the version of a read, or *");
+    }
+  }
+  HttpConditions conditions;
+  conditions.match_ = std::move(match);
+  conditions.none_match_ = std::move(none_match);
   return conditions;
 }
 

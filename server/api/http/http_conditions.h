@@ -19,6 +19,10 @@ class HttpConditions {
   // kInvalidArgument for what is no list of tags.
   static Result<HttpConditions> Of(const HttpRequest& request);
 
+  // The same from versions without quotes, or "*".
+  static Result<HttpConditions> OfVersions(std::optional<std::string> match,
+                                           std::optional<std::string> none_match);
+
   bool empty() const { return !match_ && !none_match_; }
   // In words of EDDY.PUTIF and EDDY.DELIF.
   std::vector<std::string> Words() const;

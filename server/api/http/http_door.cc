@@ -13,6 +13,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
+#include "server/api/http/data/data_api.h"
 #include "server/api/http/http_admin.h"
 #include "server/api/http/http_browser.h"
 #include "server/api/http/http_changes.h"
@@ -20,6 +21,7 @@
 #include "server/api/http/http_keys.h"
 #include "server/api/http/http_kv.h"
 #include "server/api/http/http_page.h"
+#include "server/api/http/http_request_id.h"
 #include "server/api/http/http_tables.h"
 #include "server/api/http/http_test_cluster.h"
 #include "server/api/http/http_transaction.h"
@@ -94,21 +96,6 @@ Result<std::string> HttpUser(Authority* authority, const HttpRequest& request, c
   return user;
 }
 
-// 401 where a password would help.
-HttpReply HttpDenied(const Error& error, bool from_page) {
-  if (error.code != Code::kDenied) {
-    const bool is_malformed = error.code == Code::kInvalidArgument || error.code == Code::kTooLarge;
-    return RefuseInJson(is_malformed ? HttpStatusOf(error.code) : 503, error.text, error.code);
-  }
-  const bool who = error.reason != Reason::kNoPermission;
-  HttpReply reply = RefuseInJson(who ? 401 : 403, error.text, error.code);
-  if (who) {
-    reply.headers.emplace_back("WWW-Authenticate",
-                               from_page ? "Bearer realm=\"eddy\"" : "Basic realm=\"eddy\"");
-  }
-  return reply;
-}
-
 HttpReply NobodyFollows() {
   return RefuseInJson(501, "this node serves no change feeds", Code::kUnsupported);
 }
@@ -158,16 +145,22 @@ void AddIdentity(const wire::Hello* identity, HttpReply* reply) {
   }
 }
 
+bool IsHealthPath(std::string_view path) {
+  return path == "/livez" || path == "/readyz" || path == "/quorumz";
+}
+
 HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& request,
                  std::string_view client_address, bool with_names) {
   const std::string_view path = request.path();
   if (!IsProbePath(path) && path != kStatusPath) {
-    return TextReply(
-        404,
-        "the paths are / (the web console), /livez, /readyz, /quorumz, /metrics, "
-        "/admin/v1/CALL (/admin/v1/ lists the calls), /kv/BUCKET/KEY, /changes/BUCKET and /txn");
+    return TextReply(404,
+                     "the paths are / (the web console), /livez, /readyz, /quorumz, /metrics, "
+                     "/admin/v1/CALL (/admin/v1/ lists the calls), /kv/BUCKET/KEY, "
+                     "/rows/BUCKET/KEY, /index/BUCKET/INDEX, /batch, /changes/BUCKET and /txn");
   }
-  if (request.method != HTTP_GET && request.method != HTTP_HEAD) {
+  // HAProxy checks health with OPTIONS, unless it is told otherwise.
+  const bool is_check = request.method == HTTP_OPTIONS && IsHealthPath(path);
+  if (request.method != HTTP_GET && request.method != HTTP_HEAD && !is_check) {
     HttpReply reply = TextReply(405, "only GET and HEAD");
     reply.headers.emplace_back("Allow", "GET, HEAD");
     return reply;
@@ -243,12 +236,9 @@ class HttpSession final : public Session {
  private:
   // The request that the node works on.
   struct Asked {
-    bool is_write = false;
-    bool all = false;
     bool keep_alive = false;
     bool head = false;
-    HttpConditions conditions = {};
-    std::optional<KvSession> session = {};
+    KvReplyForm kv = {};
   };
 
   // An event stream or a long poll, which outlasts the check of its request.
@@ -281,6 +271,9 @@ class HttpSession final : public Session {
           is_test_cluster ? ConsoleAddresses(door_->front_->layout()) : std::vector<std::string>();
       return Reply(PageReply(request, others), asked);
     }
+    // Before the login, because a proxy may add an Authorization header of its own.
+    if (IsHealthPath(request.path())) return Tell(request, false, asked);
+    MoveKeyIntoPath(&request);
     const bool from_page = IsFromPage(request);
     Authority* const authority = door_->options_.authority;
     const auto user = HttpUser(authority, request, *outlet_, from_);
@@ -291,6 +284,7 @@ class HttpSession final : public Session {
     const TableRef table = door_->tables_ ? door_->tables_->TableIn(request.path()) : nullptr;
     if (IsChangesPath(request.path())) return Follow(request, table, *user, asked);
     if (table) return ReadItems(request, *table, *user, asked);
+    if (DataApi::Takes(request)) return AskData(std::move(request), *user, asked);
     if (IsKeyWalk(request)) {
       auto wanted = ReadKeyWalk(request);
       if (!wanted) return Reply(wanted.error(), asked);
@@ -312,22 +306,19 @@ class HttpSession final : public Session {
     }
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
     if (!IsKvPath(request.path())) {
-      const bool with_names = !foreign && MaySeeBucketNames(authority, {*user, from_});
-      HttpReply reply = TellOf(door_->front_, door_->tables_.get(), request, from_, with_names);
-      if (request.path() == "/livez") AddIdentity(door_->options_.identity, &reply);
-      return Reply(reply, asked);
+      return Tell(request, !foreign && MaySeeBucketNames(authority, {*user, from_}), asked);
     }
-    auto call = ReadKvCall(std::move(request), door_->front_->now().wall,
-                           [this](auto bucket) { return door_->front_->KeepsMetadata(bucket); });
+    const auto id = HttpRequestId::Of(request, *user);
+    if (!id) return Reply(RefuseInJson(400, id.error().text), asked);
+    auto call =
+        ReadKvCall(std::move(request), door_->front_->now().wall, door_->data_->traits_of());
     if (!call) return Reply(call.error(), asked);
+    id->AddTo(&call->request);
     if (Status may = MayRequest(authority, *user, call->request, from_); !may) {
       return Reply(HttpDenied(may.error(), from_page), asked);
     }
     asked_ = asked;
-    asked_->is_write = call->request.IsWrite();
-    asked_->all = call->all;
-    asked_->conditions = std::move(call->conditions);
-    asked_->session = std::move(call->session);
+    asked_->kv = std::move(call->reply);
     if (call->wait_while) {
       standing_ = Standing{*user, from_page, [=, from = from_, read = call->request] {
                              return MayRequest(authority, *user, read, from);
@@ -367,6 +358,20 @@ class HttpSession final : public Session {
     return is_for_tables ? RefuseDynamoDbRequest(request, 421) : RefuseHost(request.host);
   }
 
+  void Tell(const HttpRequest& request, bool with_names, const Asked& asked) {
+    HttpReply reply = TellOf(door_->front_, door_->tables_.get(), request, from_, with_names);
+    if (request.path() == "/livez") {
+      AddIdentity(door_->options_.identity, &reply);
+      ConfirmRequestIds(&reply);
+    }
+    Reply(reply, asked);
+  }
+
+  void ConfirmRequestIds(HttpReply* reply) const {
+    const auto& knows = door_->options_.knows_request_ids;
+    if (knows && knows()) reply->headers.emplace_back(kRequestIdsHeader, "true");
+  }
+
   std::optional<HttpReply> RefuseBrowser(const HttpRequest& request) const {
     if (request.Header("origin") == nullptr || !member_origin_.empty()) return std::nullopt;
     const auto& own = door_->options_.hosts_of_orders;
@@ -385,6 +390,13 @@ class HttpSession final : public Session {
     door_->tables_->Handle(
         request, HttpUser(door_->options_.authority, request, *outlet_, from_), from_,
         origin.empty() ? Later<HttpReply>(std::identity()) : Later<HttpReply>(share));
+    asking_ = false;
+  }
+
+  void AskData(HttpRequest request, const std::string& user, const Asked& asked) {
+    asked_ = asked;
+    asking_ = true;
+    door_->data_->Handle(std::move(request), {user, from_}, Later<HttpReply>(std::identity()));
     asking_ = false;
   }
 
@@ -469,6 +481,9 @@ class HttpSession final : public Session {
     }
     auto call = ReadTransaction(request);
     if (!call) return Reply(call.error(), asked);
+    const auto id = HttpRequestId::Of(request, user);
+    if (!id) return Reply(RefuseInJson(400, id.error().text), asked);
+    id->AddTo(&call->request);
     if (Status may = MayRequest(door_->options_.authority, user, call->request, from_); !may) {
       return Reply(HttpDenied(may.error(), IsFromPage(request)), asked);
     }
@@ -486,9 +501,8 @@ class HttpSession final : public Session {
 
   void OnReply(const wire::ClientReply& reply) {
     Asked asked = *std::exchange(asked_, std::nullopt);
-    HttpReply answer =
-        KvReply(reply, asked.is_write, asked.all, door_->front_->now().wall, asked.conditions);
-    if (asked.session) SetSession(reply, *std::exchange(asked.session, std::nullopt), &answer);
+    HttpReply answer = KvReply(reply, std::move(asked.kv), door_->front_->now().wall);
+    ConfirmRequestIds(&answer);
     Reply(answer, asked);
     outlet_->Wake();
   }
@@ -589,6 +603,15 @@ class HttpSession final : public Session {
 
 HttpDoor::HttpDoor(Front* front, HttpOptions options)
     : front_(front), options_(std::move(options)) {
+  const auto traits_of = [this](std::string_view bucket) {
+    return BucketTraits{
+        .keeps_metadata = front_->KeepsMetadata(bucket),
+        .is_linearizable = options_.is_linearizable && options_.is_linearizable(bucket)};
+  };
+  data_ = std::make_unique<DataApi>(DataApi::Parts{.front = front,
+                                                   .authority = options_.authority,
+                                                   .traits_of = traits_of,
+                                                   .admit_reply = options_.admit_reply});
   if (options_.tables == nullptr) return;
   tables_ = std::make_unique<HttpTables>(dynamodb::Api::Parts{
       .tables = options_.tables, .front = front, .authority = options_.authority});

@@ -9,6 +9,7 @@
 //   /admin/v1/CALL        what eddyctl asks and orders, as JSON (server/api/http/http_admin.h)
 //   GET PUT DELETE /kv/BUCKET/KEY  one key (server/api/http/http_kv.h)
 //   GET /kv/BUCKET/                which keys there are (server/api/http/http_keys.h)
+//   POST /kv/ /batch, /rows /index commands, batches, ranges (server/api/http/data/data_api.h)
 //   GET /changes/BUCKET            what changes there, as it does (server/api/http/http_changes.h)
 //   POST /txn                      several keys at one moment (server/api/http/http_transaction.h)
 //   POST / with X-Amz-Target       DynamoDB's API (server/api/http/http_tables.h)
@@ -17,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +33,7 @@
 #include "server/api/http/http_hosts.h"
 #include "server/api/http/http_message.h"
 #include "server/auth/authority.h"
+#include "server/memory/reply_memory.h"
 #include "server/net/session.h"
 #include "wire/hello.h"
 
@@ -50,8 +53,13 @@ struct HttpOptions {
   std::vector<std::string> cors_origins = {};  // whose pages may use DynamoDB's API
   const wire::Hello* identity = nullptr;       // borrowed; for the headers of /livez
   bool is_test_cluster = false;                // see server/api/http/http_test_cluster.h
+  std::function<bool(std::string_view bucket)> is_linearizable = {};  // empty: none is
+  // Whether every member recognises repeated writes (server/api/http/http_request_id.h).
+  std::function<bool()> knows_request_ids = {};
+  std::function<void(ReplyMemory::Admitted)> admit_reply = {};  // empty: there is no limit
 };
 
+class DataApi;
 class HttpSession;
 class HttpTables;
 
@@ -78,6 +86,7 @@ class HttpDoor {
 
   Front* const front_;
   const HttpOptions options_;
+  std::unique_ptr<DataApi> data_;
   std::unique_ptr<HttpTables> tables_;  // null: the options name none
   // By number, for replies that come when the client may have left.
   std::unordered_map<uint64_t, HttpSession*> sessions_;

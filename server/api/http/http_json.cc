@@ -1,7 +1,9 @@
 #include "server/api/http/http_json.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
 
@@ -60,6 +62,36 @@ HttpReply JsonReply(int status, const nlohmann::ordered_json& json) {
 
 HttpReply RefuseInJson(int status, std::string_view text, Code code) {
   return JsonReply(status, ErrorObject(CodeName(code), text));
+}
+
+HttpReply RefuseInJson(const Error& error) {
+  return RefuseInJson(HttpStatusOf(error.code), error.text, error.code);
+}
+
+HttpReply RefuseMethod(std::string_view what, std::string allowed) {
+  HttpReply reply = RefuseInJson(405, std::string(what) + " takes " + allowed);
+  reply.headers.emplace_back("Allow", std::move(allowed));
+  return reply;
+}
+
+HttpReply HttpDenied(const Error& error, bool from_page) {
+  if (error.code != Code::kDenied) {
+    const bool is_malformed = error.code == Code::kInvalidArgument || error.code == Code::kTooLarge;
+    return RefuseInJson(is_malformed ? HttpStatusOf(error.code) : 503, error.text, error.code);
+  }
+  const bool needs_login = error.reason != Reason::kNoPermission;
+  HttpReply reply = RefuseInJson(needs_login ? 401 : 403, error.text, error.code);
+  if (needs_login) {
+    reply.headers.emplace_back("WWW-Authenticate",
+                               from_page ? "Bearer realm=\"eddy\"" : "Basic realm=\"eddy\"");
+  }
+  return reply;
+}
+
+void SetKeyInJson(std::string_view name, nlohmann::ordered_json* object) {
+  const auto row = RowKey::Parse(name);
+  SetBytesInJson("key", row ? row->owner : name, object);
+  if (row) SetBytesInJson("sort", row->sort, object);
 }
 
 }  // namespace eddy::server

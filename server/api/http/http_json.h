@@ -23,7 +23,15 @@ nlohmann::ordered_json ErrorObject(std::string_view code, std::string_view text)
 void SetBytesInJson(const std::string& name, std::string_view bytes,
                     nlohmann::ordered_json* object);
 
+// "key", and "sort" if the name is a row's.
+void SetKeyInJson(std::string_view name, nlohmann::ordered_json* object);
+
 HttpReply JsonReply(int status, const nlohmann::ordered_json& json);
 HttpReply RefuseInJson(int status, std::string_view text, Code code = Code::kInvalidArgument);
+HttpReply RefuseInJson(const Error& error);
+// 405. `allowed`: as the header Allow has them.
+HttpReply RefuseMethod(std::string_view what, std::string allowed);
+// 401 where a password would help. `from_page`: as in server/api/http/http_browser.h.
+HttpReply HttpDenied(const Error& error, bool from_page);
 
 }  // namespace eddy::server

@@ -11,6 +11,7 @@
 #include "base/text/text.h"
 #include "server/api/http/http_json.h"
 #include "server/api/http/http_kv.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::server {
 
@@ -42,12 +43,16 @@ std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request) {
     return std::unexpected(
         RefuseInJson(403, "this bucket holds a table; use DynamoDB's API", Code::kDenied));
   }
-  const auto parameters = ReadQueryPairs(request, {"prefix", "after", "limit"});
+  const auto parameters = ReadQueryPairs(request, {"prefix", "after", "limit", "r"});
   if (!parameters) return wrong(parameters.error().text);
   KeysWanted wanted{.bucket = *std::move(bucket), .prefix = {}};
   for (const auto& [parameter, text] : *parameters) {
     if (parameter == "prefix") {
       wanted.prefix = text;
+    } else if (parameter == "r") {
+      const auto r = wire::ParseQuorumSize(text);
+      if (!r) return wrong(fmt::format("r={}: {}", Quoted(text), r.error().text));
+      wanted.r = *r;
     } else if (parameter == "after") {
       const auto after = NumberOf(text, 1, insight::CursorRange::kRingEnd - 1);
       if (!after) {
@@ -64,7 +69,8 @@ std::expected<KeysWanted, HttpReply> ReadKeyWalk(const HttpRequest& request) {
       wanted.limit = *limit;
     }
   }
-  const wire::ClientRequest list{.bucket = wanted.bucket, .key = "*", .action = wire::ListAction{}};
+  const wire::ClientRequest list{
+      .bucket = wanted.bucket, .key = "*", .action = wire::ListAction{.prefix = wanted.prefix}};
   if (const Status ok = wire::CheckRequest(list); !ok) {
     return std::unexpected(
         RefuseInJson(HttpStatusOf(ok.error().code), ok.error().text, ok.error().code));
@@ -76,13 +82,11 @@ HttpKeyPage::HttpKeyPage(KeysWanted wanted, unsigned partition_bits, MonotonicTi
     : until_(now + kTimeMax),
       walk_(
           {.bucket = std::move(wanted.bucket),
-           .filter =
-               [prefix = std::move(wanted.prefix),
-                may_show = std::move(wanted.may_show)](std::string_view key) {
-                 return key.starts_with(prefix) && (!may_show || may_show(key));
-               },
+           .filter = std::move(wanted.may_show),
            .read = insight::KeyWalk::Read::kSiblings,
-           .count = wanted.limit},
+           .count = wanted.limit,
+           .prefix = std::move(wanted.prefix),
+           .quorum = {.r = wanted.r}},
           insight::KeyWalk::Partitions{.bits = partition_bits, .range = {.begin = wanted.after}}) {}
 
 std::vector<wire::ClientRequest> HttpKeyPage::Next(MonotonicTime now) {
@@ -108,7 +112,7 @@ std::vector<wire::ClientRequest> HttpKeyPage::Next(MonotonicTime now) {
 }
 
 HttpReply HttpKeyPage::Reply() const {
-  if (refused_) return KvReply(*refused_, false, false, WallTime());
+  if (refused_) return KvErrorReply(*refused_);
   nlohmann::ordered_json keys = nlohmann::ordered_json::array();
   for (const insight::KeyWalk::Found& found : found_) {
     nlohmann::ordered_json key;

@@ -27,6 +27,7 @@ struct KeysWanted {
   std::string prefix;
   uint64_t after = 0;  // a cursor of wire::ListAction
   size_t limit = kLimitDefault;
+  std::optional<uint8_t> r = {};
   std::function<bool(std::string_view key)> may_show = {};  // null: all keys
 };
 // Requires IsKeyWalk.

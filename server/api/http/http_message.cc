@@ -129,6 +129,8 @@ std::string FormatHttp(const HttpReply& reply, bool keep_alive, bool head_only,
   if (!date.empty()) add_header("Date", date);
   for (const auto& [name, value] : reply.headers) add_header(name, value);
   for (const auto& [name, value] : reply.user_headers) add_header(name, value);
+  // So that a client can tell it from the reply of a proxy.
+  add_header("X-Eddy-Reply", "node");
   add_header("Connection", keep_alive ? "keep-alive" : "close");
   text.append("\r\n");
   if (!head_only) text += reply.body;
@@ -154,7 +156,9 @@ std::optional<std::string> DecodePercent(std::string_view text) {
 
 std::optional<std::string> DecodeQueryValue(std::string_view name, std::string_view text) {
   std::string value(text);
-  if (name == "bucket" || name == "key" || name == "prefix") std::ranges::replace(value, '+', ' ');
+  if (name == "bucket" || name == "key" || name == "prefix" || name == "sort" || name == "index") {
+    std::ranges::replace(value, '+', ' ');
+  }
   return DecodePercent(value);
 }
 
@@ -179,8 +183,9 @@ Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
                               nearest ? fmt::format(" (did you mean {}?)", *nearest) : "",
                               fmt::join(known, ", ")));
     }
-    if (std::ranges::find(pairs, *name, &std::pair<std::string, std::string>::first) !=
-        pairs.end()) {
+    if (*name != "index" &&
+        std::ranges::find(pairs, *name, &std::pair<std::string, std::string>::first) !=
+            pairs.end()) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("the parameter {} is given twice", Quoted(*name)));
     }
@@ -340,6 +345,14 @@ size_t HttpReader::BodyBytesMax(std::string_view* what) const {
   if (request_.method == HTTP_POST && request_.path() == "/txn") {
     *what = "a transaction (value_bytes_max in [limits])";
     return value_bytes_max_;
+  }
+  if (request_.method == HTTP_POST && request_.path().starts_with("/kv/")) {
+    *what = "a command (value_bytes_max in [limits])";
+    return value_bytes_max_;
+  }
+  if (request_.method == HTTP_POST && request_.path() == "/batch") {
+    *what = "a batch";
+    return kBatchBodyBytesMax;
   }
   if (request_.method == HTTP_POST) {
     *what = "the arguments of a call";

@@ -22,6 +22,9 @@ inline constexpr size_t kHttpHeadersMax = 100;
 // Of the body of a request that is neither a value nor the arguments of a call.
 inline constexpr size_t kHttpIdleBodyBytesMax = 16 * 1024;
 
+// Room for the largest value, and for the description of many operations.
+inline constexpr size_t kBatchBodyBytesMax = size_t{17} << 20;
+
 struct HttpRequest {
   HttpMethod method = HTTP_GET;
   std::string target;  // without scheme and host, which proxies and their clients send as well
@@ -56,12 +59,12 @@ std::string WithoutParameters(std::string_view value);
 
 // Percent-decodes; nothing where a '%' is not followed by two hex digits. '+' is itself.
 std::optional<std::string> DecodePercent(std::string_view text);
-// The same for the value of the query parameter `name`. In a bucket, key or prefix, '+' is a space,
-// as HTTP libraries encode it. Other values keep it, because they may be in Base64.
+// The same for the value of the query parameter `name`. In a bucket, key, prefix, sort key or term,
+// '+' is a space, as HTTP libraries encode it. Other values keep it, because they may be in Base64.
 std::optional<std::string> DecodeQueryValue(std::string_view name, std::string_view text);
 
 // What stands behind the '?', decoded and in its order. kInvalidArgument: one is not `known`, is
-// given twice, or cannot be decoded.
+// given twice (except for `index`), or cannot be decoded.
 Result<std::vector<std::pair<std::string, std::string>>> ReadQueryPairs(
     const HttpRequest& request, const std::vector<std::string>& known);
 

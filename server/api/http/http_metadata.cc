@@ -23,12 +23,12 @@ std::string_view WithoutOuterSpace(std::string_view text) {
 
 }  // namespace
 
-lattice::Metadata MetadataIn(const HttpRequest& request) {
+lattice::Metadata::Fields MetadataIn(const HttpRequest& request) {
   lattice::Metadata::Fields fields;
   if (const std::string* const type = request.Header("content-type")) {
     fields.content_type = WithoutOuterSpace(*type);
   }
-  const std::string prefix = LowerCase(kMetadataPrefix);
+  constexpr std::string_view prefix = "x-eddy-meta-";
   for (const auto& [name, value] : request.headers) {
     if (!name.starts_with(prefix)) continue;
     const auto [entry, is_first] = fields.entries.try_emplace(name.substr(prefix.size()));
@@ -36,7 +36,7 @@ lattice::Metadata MetadataIn(const HttpRequest& request) {
     if (!is_first && !text.empty() && !entry->second.empty()) entry->second += ", ";
     entry->second += text;
   }
-  return lattice::Metadata(fields);
+  return fields;
 }
 
 void AddValueHeaders(const lattice::Metadata& metadata, HttpReply* reply) {

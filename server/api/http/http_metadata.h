@@ -8,7 +8,7 @@
 namespace eddy::server {
 
 // Unchecked. Headers of one name are joined with commas, as RFC 9110 has it.
-lattice::Metadata MetadataIn(const HttpRequest& request);
+lattice::Metadata::Fields MetadataIn(const HttpRequest& request);
 
 // Adds Content-Type and the entries to a reply without a `type`, with the headers that keep a
 // browser from running the value at the console's origin.

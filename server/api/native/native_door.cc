@@ -163,6 +163,12 @@ Status NativeSession::OnRequest(std::string_view payload) {
     door_->encoder_.AppendClientReply({.id = id, .error = std::move(ok.error())}, outlet_->out());
     return {};
   }
+  // The client's clock may be wrong.
+  if (auto* const put = std::get_if<wire::PutAction>(&request->action);
+      put != nullptr && put->ttl.count() > 0) {
+    const WallTime now = door_->front_->now().wall;
+    if (put->ttl < WallTime::max() - now) put->expires_at = now + put->ttl;
+  }
   ++in_flight_;
   const bool reads = !request->IsWrite();
   if (reads) ++reads_in_flight_;

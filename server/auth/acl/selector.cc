@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include "base/rows/row_key.h"
 #include "base/text/glob.h"
 #include "base/text/text.h"
 
@@ -254,9 +255,11 @@ bool Selector::KeyRule::MatchesBucket(std::string_view name) const {
 bool Selector::KeyRule::Matches(const KeyUse& use) const {
   if ((Bits(touch) & Bits(use.touch)) != Bits(use.touch) || !MatchesBucket(use.bucket))
     return false;
-  if (use.every_key) return key == "*";
-  if (is_prefix) return use.key.starts_with(std::string_view(key).substr(0, key.size() - 1));
-  return GlobMatches(key, use.key);
+  // An index entry can name any key, and a row belongs to its key.
+  if (use.every_key || IsIndexEntry(use.key)) return key == "*";
+  const std::string_view used = OwnerOfKey(use.key);
+  if (is_prefix) return used.starts_with(std::string_view(key).substr(0, key.size() - 1));
+  return GlobMatches(key, used);
 }
 
 }  // namespace eddy::access

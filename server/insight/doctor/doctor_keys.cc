@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "server/insight/keys/key_loads.h"
@@ -30,7 +31,7 @@ void ExamineFullKeys(const std::vector<nlohmann::ordered_json>& answers, Diagnos
     diagnosis->Warning(
         fmt::format("the key {} in bucket {} refuses writes, because its siblings have reached "
                     "siblings_max or the size limit of a key",
-                    Quoted(key), Quoted(bucket)),
+                    DescribeKey(key), Quoted(bucket)),
         {"merge its values and write the result with the context of the read, and make its writers "
          "do the same; to list the keys with the most siblings, run: {}",
          Command("eddyctl siblings top")});
@@ -63,7 +64,7 @@ void ExamineKeys(Diagnosis* diagnosis, std::string& good) {
     diagnosis->Warning(
         fmt::format("{:.0f} % of all requests are for one key, {} in bucket {}: {} reads and {} "
                     "writes a second",
-                    100 * loads.ShareOf(key), Quoted(key.key), Quoted(key.bucket),
+                    100 * loads.ShareOf(key), DescribeKey(key.key), Quoted(key.bucket),
                     FormatCount(static_cast<uint64_t>(key.reads)),
                     FormatCount(static_cast<uint64_t>(key.writes))),
         {"only its replicas serve this key, so more nodes do not help: cache it in the clients or "

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/hash.h"
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
@@ -152,9 +153,10 @@ KeyExplained ExplainKey(const KeyAsked& asked, const std::vector<NodeOfKey>& nod
     compares = compares || node.compares;
   }
   KeyExplained explained{
-      .verdict = JudgeKey(copies, HintsOf(nodes), compares,
-                          fmt::format("eddyctl repair --key {} --bucket {} --wait",
-                                      ShellQuoted(asked.key), ShellQuoted(asked.bucket))),
+      .verdict =
+          JudgeKey(copies, HintsOf(nodes), compares,
+                   fmt::format("eddyctl repair --key {} --bucket {} --wait",
+                               ShellQuoted(OwnerOfKey(asked.key)), ShellQuoted(asked.bucket))),
       .proven_ms_ago = ProvenMsAgo(nodes, names)};
   std::vector<std::string>& sentences = explained.verdict.sentences;
   auto differences = ElementSentences(nodes, names);

@@ -5,8 +5,11 @@
 #include <iterator>
 #include <tuple>
 
+#include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "base/text/words.h"
 #include "model/types/reply.h"
+#include "wire/bodies/shared_request_id.h"
 
 namespace eddy::insight {
 
@@ -28,21 +31,32 @@ CursorRange CursorRange::OfSlot(uint16_t slot) {
   return {.begin = (uint64_t{slot} << kShift) + 1, .end = ((uint64_t{slot} + 1) << kShift) + 1};
 }
 
-CursorRange CursorRange::OfBucket(std::string_view bucket) {
-  return bucket.starts_with(ring::kTogetherPrefix) ? OfSlot(ring::SlotOf(bucket)) : CursorRange{};
+CursorRange CursorRange::OfBucket(std::string_view bucket, std::string_view prefix) {
+  if (bucket.starts_with(ring::kTogetherPrefix)) return OfSlot(ring::SlotOf(bucket));
+  const size_t open = prefix.find('{');
+  const size_t close = prefix.find('}', open);
+  const bool has_tag = close != std::string_view::npos && close > open + 1;
+  return has_tag && !IsOrderedBucket(bucket) ? OfSlot(ring::SlotOf(prefix)) : CursorRange{};
+}
+
+CursorRange CursorRange::OfKey(std::string_view bucket, std::string_view key) {
+  const uint64_t cursor = CursorOfToken(ring::TokenOf(bucket, key));
+  return {.begin = cursor, .end = cursor + 1};
 }
 
 KeyWalk::KeyWalk(Options options, Partitions partitions)
     : options_(std::move(options)),
-      partitions_(partitions),
+      partitions_(std::move(partitions)),
       partitions_at_once_(options_.count > wire::kListLimitMax ? kPartitionsMax : 1),
       page_keys_(
           static_cast<uint32_t>(std::clamp<size_t>(options_.count, 1, wire::kListLimitMax))) {
-  const CursorRange bucket = CursorRange::OfBucket(options_.bucket);
+  const CursorRange bucket = CursorRange::OfBucket(options_.bucket, options_.prefix);
   CursorRange& range = partitions_->range;
   range = {.begin = std::max(range.begin, bucket.begin), .end = std::min(range.end, bucket.end)};
   if (range.begin >= range.end) return;
-  sources_.push_back({.range = RestOfPartition(*partitions_, range.begin), .cursor = range.begin});
+  sources_.push_back({.range = RestOfPartition(*partitions_, range.begin),
+                      .cursor = range.begin,
+                      .resume = partitions_->resume});
 }
 
 KeyWalk::KeyWalk(Options options, Members members)
@@ -72,9 +86,13 @@ std::vector<wire::ClientRequest> KeyWalk::RequestPages() {
     requests.push_back(
         {.bucket = options_.bucket,
          .key = "*",
+         .quorum = options_.quorum,
          .action = wire::ListAction{
              .cursor = sources_[i].cursor,
              .limit = page_keys_,
+             .prefix = options_.prefix,
+             .all_records = options_.with_rows,
+             .resume = sources_[i].resume,
              .types = options_.read == Read::kType || options_.read == Read::kUnlessDeleted}});
   }
   return requests;
@@ -88,7 +106,10 @@ std::vector<wire::ClientRequest> KeyWalk::RequestReads(size_t count) const {
   std::vector<wire::ClientRequest> requests;
   for (size_t i = 0; i < count; ++i) {
     if (!queue_[i].type.empty()) continue;
-    requests.push_back({.bucket = queue_[i].key.bucket, .key = queue_[i].key.key, .action = read});
+    requests.push_back({.bucket = queue_[i].key.bucket,
+                        .key = queue_[i].key.key,
+                        .quorum = options_.quorum,
+                        .action = read});
   }
   return requests;
 }
@@ -110,8 +131,11 @@ void KeyWalk::TakePage(const wire::ClientReply& reply, Source* source) {
   const auto next = reader.Next();
   size_t keys = 0;
   Entry* last = nullptr;
+  source->resume.clear();
   while (const auto item = reader.Next()) {
-    if (item->kind != types::ReplyKind::kStatus) {
+    if (item->kind == types::ReplyKind::kError) {
+      source->resume = item->text;
+    } else if (item->kind != types::ReplyKind::kStatus) {
       ++keys;
       last = Add({.bucket = options_.bucket, .key = std::string(item->text)}, source);
     } else if (last != nullptr) {
@@ -126,7 +150,12 @@ void KeyWalk::TakePage(const wire::ClientReply& reply, Source* source) {
 }
 
 KeyWalk::Entry* KeyWalk::Add(wire::ListedKey key, Source* source) const {
-  if (options_.filter && !options_.filter(key.key)) return nullptr;
+  const std::string_view owner = OwnerOfKey(key.key);
+  const bool is_hidden =
+      IsIndexEntry(key.key) ? !options_.with_entries : IsRowKey(key.key) && !options_.with_rows;
+  if (is_hidden || !owner.starts_with(options_.prefix)) return nullptr;
+  if (options_.bucket.empty() && key.bucket == wire::kAttemptsBucket) return nullptr;
+  if (options_.filter && !options_.filter(owner)) return nullptr;
   const ring::Token token = ring::TokenOf(key.bucket, key.key);
   if (partitions_ && CursorOfToken(token) >= partitions_->range.end) return nullptr;
   return &source->entries.emplace_back(Entry{.token = token, .key = std::move(key)});
@@ -171,8 +200,8 @@ void KeyWalk::MergeMembers() {
   // The order of the rows on disk (storage/records/key.h).
   const auto rank = [](const Source& source) {
     const auto& [token, key, type] = source.entries.front();
-    return std::tuple(token.value, key.bucket.size(), std::string_view(key.bucket), key.key.size(),
-                      std::string_view(key.key));
+    return std::tuple(token.value, key.bucket.size(), std::string_view(key.bucket),
+                      IsRowKey(key.key) ? SIZE_MAX : key.key.size(), std::string_view(key.key));
   };
   while (std::ranges::none_of(sources_, &Source::NeedsPage)) {
     const Source* least = nullptr;
@@ -232,7 +261,7 @@ void KeyWalk::Find(wire::ClientReply read) {
     --options_.surplus_max;
     ++options_.count;
     StopListing();
-  } else if (CursorOfToken(queue_.front().token) == cursor) {
+  } else if (CursorOfToken(queue_.front().token) == cursor && resume().empty()) {
     // No cursor lies between two such keys, so the next walk would repeat this one.
     ++options_.count;
   }
@@ -242,6 +271,13 @@ std::optional<uint64_t> KeyWalk::cursor() const {
   if (!queue_.empty()) return CursorOfToken(queue_.front().token);
   if (sources_.empty()) return std::nullopt;
   return sources_.front().cursor;
+}
+
+std::string KeyWalk::resume() const {
+  if (queue_.empty()) return sources_.empty() ? std::string() : sources_.front().resume;
+  const wire::ListedKey& first = queue_.front().key;
+  const bool shares_token = IsRowKey(first.key) || IsOrderedBucket(first.bucket);
+  return partitions_ && options_.with_rows && shares_token ? first.key : std::string();
 }
 
 uint64_t ValueBytesOf(const wire::ClientReply& read) {

@@ -39,7 +39,10 @@ struct CursorRange {
 
   static CursorRange OfSlot(uint16_t slot);
   // One slot for the buckets of Redis databases 1 to 15, otherwise the whole ring.
-  static CursorRange OfBucket(std::string_view bucket);
+  // A prefix with a whole hash tag also has one slot.
+  static CursorRange OfBucket(std::string_view bucket, std::string_view prefix = {});
+  // Where a key and its rows lie.
+  static CursorRange OfKey(std::string_view bucket, std::string_view key);
 };
 
 class KeyWalk {
@@ -65,10 +68,17 @@ class KeyWalk {
     size_t surplus_max = 0;
     // For a slow filter, in a walk over partitions: a round lists at most this many keys.
     size_t round_keys_max = SIZE_MAX;
+    // Only keys that begin with this, and their rows. With a whole hash tag, one slot is walked.
+    std::string prefix = {};
+    // Rows (base/rows/row_key.h) are found as well, and so are index entries.
+    bool with_rows = false;
+    bool with_entries = false;
+    wire::QuorumOptions quorum = {};  // of listings and reads
   };
   struct Partitions {
     unsigned bits = 0;  // of the layout; with 0, pages are requested one at a time
     CursorRange range = {};
+    std::string resume = {};  // with rows: as `resume()` of the walk that this one continues
   };
   struct Members {
     size_t count = 0;
@@ -105,6 +115,8 @@ class KeyWalk {
   bool done() const { return full() || (queue_.empty() && !listing()); }
   // Of a walk over partitions: where another walk continues this one; nothing at the range's end.
   std::optional<uint64_t> cursor() const;
+  // Not empty: the walk has ended among the rows or items that share that cursor.
+  std::string resume() const;
   // An estimate of the rows that each replica has scanned for the walk over partitions.
   size_t rows_scanned() const { return rows_scanned_; }
 
@@ -119,6 +131,7 @@ class KeyWalk {
     bool ended = false;
     CursorRange range = {};          // of a partition
     uint64_t cursor = 0;             // of a partition: its next page
+    std::string resume = {};         // of a partition: as in wire::ListAction
     std::string member_cursor = {};  // of a member: its next page
 
     bool NeedsPage() const { return entries.empty() && !ended; }

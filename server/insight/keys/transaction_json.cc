@@ -8,10 +8,12 @@
 #include <nlohmann/json.hpp>
 
 #include "base/limits.h"
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
 #include "model/types/reply.h"
 #include "server/insight/keys/collection_json.h"
+#include "server/insight/keys/key_command.h"
 
 namespace eddy::insight {
 
@@ -62,14 +64,8 @@ Result<std::vector<std::string>> CheckWords(const Json& entry) {
 
 Result<std::vector<std::string>> WriteWords(const Json& entry) {
   if (const auto command = entry.find("command"); command != entry.end()) {
-    std::vector<std::string> words;
-    const bool sound = command->is_array() && !command->empty();
-    for (const Json& word : sound ? *command : Json::array()) {
-      if (!word.is_string()) return Wrong("writes", "the words of a \"command\" are strings");
-      words.push_back(word.get<std::string>());
-    }
-    if (!sound) return Wrong("writes", "a \"command\" is a list of words, without the key");
-    return words;
+    auto words = WordsFromJson(*command);
+    return words ? words : Wrong("writes", words.error().text);
   }
   if (const auto gone = entry.find("delete"); gone != entry.end() && *gone == true) {
     return std::vector<std::string>{"DEL"};
@@ -98,40 +94,9 @@ Result<std::vector<std::string>> WordsFor(std::string_view list, const Json& ent
 Json KeyOf(const KeyStep& step) {
   Json object;
   SetBytesOf("bucket", step.bucket, &object);
-  SetBytesOf("key", step.key, &object);
+  SetBytesOf("key", std::string(OwnerOfKey(step.key)), &object);
+  if (const auto row = RowKey::Parse(step.key)) SetBytesOf("sort", row->sort, &object);
   return object;
-}
-
-// What a command has answered.
-Json AnswerJson(types::ReplyReader* reader) {
-  using enum types::ReplyKind;
-  const auto value = reader->Next();
-  if (!value) return nullptr;
-  switch (value->kind) {
-    case kInteger:
-      return value->number;
-    case kDouble:
-    case kLongDouble:
-      return value->real;
-    case kBulk:
-    case kStatus:
-    case kError:
-      if (IsText(value->text)) return std::string(value->text);
-      return {{"base64", EncodeBase64(value->text, Base64::kStandard)}};
-    case kArray:
-    case kSet:
-    case kMap:
-    case kPairs: {
-      const bool pairs = value->kind == kMap || value->kind == kPairs;
-      Json list = Json::array();
-      for (int64_t left = value->number * (pairs ? 2 : 1); left > 0; --left) {
-        list.push_back(AnswerJson(reader));
-      }
-      return list;
-    }
-    default:
-      return nullptr;
-  }
 }
 
 Json ShownJson(const KeyStep& step, std::string_view reply) {
@@ -174,6 +139,12 @@ Result<std::vector<KeyStep>> StepsFromJson(const Json& json) {
       if (!own_bucket) own_bucket = bucket;
       auto key = BytesOf(entry, "key");
       if (!own_bucket || !key) return Wrong(list, "an entry lacks its \"key\" or \"bucket\"");
+      const auto sort = BytesOf(entry, "sort");
+      if (!sort && (entry.contains("sort") || entry.contains("sort_base64")))
+        return Wrong(list, "a \"sort\" is a string");
+      auto name = NameOfRow(*key, sort);
+      if (!name) return std::unexpected(name.error());
+      key = *std::move(name);
       // Here, because each step gets a copy of the transaction's bucket.
       if (Status ok = CheckKey(*own_bucket, *key); !ok) return std::unexpected(ok.error());
       auto words = WordsFor(list, entry);

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
@@ -147,7 +148,7 @@ std::string RestoreRecord::SayLocks() const {
   names.reserve(new_tables.size() + held_keys.size());
   for (const std::string& name : new_tables) names.push_back("table " + name);
   for (const auto& [bucket, key] : held_keys)
-    names.push_back(fmt::format("key {} in bucket {}", Quoted(key), Quoted(bucket)));
+    names.push_back(fmt::format("key {} in bucket {}", DescribeKey(key), Quoted(bucket)));
   return ListFirstOf(std::move(names));
 }
 

@@ -22,6 +22,9 @@ struct FormatFeature {
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {21, "settings and ACL rules that the previous release does not know"},
+    {21, "rows and indexes"},
+    {21, "content types and metadata in every bucket"},
+    {21, "request ids of HTTP writes"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {

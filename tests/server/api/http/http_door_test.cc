@@ -563,7 +563,7 @@ TEST(HttpKeys, AReadNamesItsVersionAndSaysNoMoreToWhoHasIt) {
                {"If-Match: " + other + "," + tag, 200},
                {"If-Match: *", 200},
                {"If-Match: " + other, 412},
-               {"If-Match: W/" + tag, 412}};
+               {"If-Match: W/" + tag, 200}};
   for (const auto& [headers, status] : asked) {
     const std::string said = ask(headers + "\r\n");
     EXPECT_THAT(said, StartsWith(fmt::format("HTTP/1.1 {} ", status))) << headers;
@@ -592,18 +592,18 @@ TEST(HttpKeys, AWriteWithAConditionIsAnEditOfTheKey) {
     return client.Sent();
   };
   client.Feed(Put("/kv/b/k?ttl=90s", "v", "If-Match: \"0123456789abcdef\"\r\n"));
-  EXPECT_THAT(words(),
-              testing::ElementsAre("EDDY.PUTIF", "v", "90000", "=0123456789abcdef", "!+90000"));
+  EXPECT_THAT(words(), testing::ElementsAre("EDDY.PUTIF", "v", "90000", "=0123456789abcdef", "!dot",
+                                            "!+90000"));
   EXPECT_THAT(
       answer(&types::ReplyWriter::Status, "00000000000000aa"),
       testing::AllOf(StartsWith("HTTP/1.1 204 "), HasSubstr("\r\nETag: \"00000000000000aa\"\r\n")));
   client.Feed(Put("/kv/b/k", "v", "If-None-Match: *\r\n"));
-  EXPECT_THAT(words(), testing::ElementsAre("EDDY.PUTIF", "v", "", "!*"));
+  EXPECT_THAT(words(), testing::ElementsAre("EDDY.PUTIF", "v", "", "!*", "!dot"));
   EXPECT_THAT(answer(&types::ReplyWriter::Bulk, "00000000000000aa"),
               testing::AllOf(StartsWith("HTTP/1.1 412 "), HasSubstr("ETag: "),
                              HasSubstr("has the version 00000000000000aa")));
   client.Feed("DELETE /kv/b/k HTTP/1.1\r\nIf-Match: W/\"0123456789abcdef\"\r\n\r\n");
-  EXPECT_THAT(words(), testing::ElementsAre("EDDY.DELIF", "=")) << "a weak tag matches nothing";
+  EXPECT_THAT(words(), testing::ElementsAre("EDDY.DELIF", "=0123456789abcdef"));
   EXPECT_THAT(answer(&types::ReplyWriter::Bulk, ""),
               testing::AllOf(StartsWith("HTTP/1.1 412 "), HasSubstr("no such key")));
 }
@@ -647,7 +647,7 @@ TEST(HttpKeys, APutCarriesItsBodyContextAndExpiry) {
   front.Reply({.needed = 3, .answered = 3, .context = "mine"});
   EXPECT_EQ(client.Sent(),
             "HTTP/1.1 204 No Content\r\nX-Eddy-Context: " + wire::ContextTokenToText("mine") +
-                "\r\nConnection: keep-alive\r\n\r\n");
+                "\r\nX-Eddy-Reply: node\r\nConnection: keep-alive\r\n\r\n");
   client.Feed("DELETE /kv/b/k HTTP/1.1\r\n\r\n");
   EXPECT_EQ(std::get<wire::DeleteAction>(front.waiting.front().first.action).context, "");
   front.Reply({.needed = 2, .answered = 2});

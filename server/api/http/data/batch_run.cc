@@ -1,0 +1,74 @@
+#include "server/api/http/data/batch_run.h"
+
+#include <utility>
+
+#include "server/api/http/data/shown_key.h"
+
+namespace eddy::server {
+
+BatchRun::BatchRun(Front* front, BatchCalls calls, std::optional<wire::SessionToken> session,
+                   bool has_frames, Done done)
+    : front_(front),
+      calls_(std::move(calls)),
+      session_(std::move(session)),
+      done_(std::move(done)),
+      document_(has_frames),
+      results_(nlohmann::ordered_json::array_t(calls_.size())) {}
+
+void BatchRun::Begin(std::unique_ptr<ReplyMemory::Charge> charge) {
+  charge_ = std::move(charge);
+  SubmitMore();
+}
+
+void BatchRun::SubmitMore() {
+  // Enough to share a sync, and few enough for other clients to get their turn in between.
+  constexpr size_t kInFlightMax = 128;
+  while (submitted_ < calls_.size() && submitted_ - answered_ < kInFlightMax) {
+    const size_t place = submitted_++;
+    if (!calls_[place]) {
+      Take(place, {.error = calls_[place].error()});
+      continue;
+    }
+    wire::ClientRequest& request = calls_[place]->request;
+    if (session_) {
+      request.seen = session_->SeenOf(request.bucket, request.key);
+      calls_[place]->reply.session = KvSession{{}, request.bucket, request.key};
+    }
+    const bool is_retry = request.sent_ago != Duration();
+    front_->Submit(std::move(request), [self = shared_from_this(), place,
+                                        is_retry](const wire::ClientReply& reply) {
+      // The error of a retry says nothing about the first attempt, which may even have caused it.
+      if (is_retry && reply.error && reply.error->code != Code::kUnknownOutcome) {
+        self->Take(place, {.error = Error{Code::kUnknownOutcome,
+                                          "an earlier attempt may be stored; this one: " +
+                                              reply.error->text}});
+      } else {
+        self->Take(place, reply);
+      }
+      self->SubmitMore();
+    });
+  }
+  if (answered_ < calls_.size()) return;
+  nlohmann::ordered_json reply;
+  reply["results"] = std::move(results_);
+  HttpReply answer = document_.Finish(200, reply);
+  if (session_) answer.headers.emplace_back(kSessionHeader, session_->ToText());
+  done_(answer);
+}
+
+void BatchRun::Take(size_t place, const wire::ClientReply& reply) {
+  const size_t bytes = value_bytes_ + ShownBytesOf(reply);
+  const bool fits = value_bytes_ == 0
+                        ? bytes <= kRecordBytesMax
+                        : bytes <= kValueBytesMax && (!charge_ || charge_->TryGrowTo(bytes));
+  if (fits) value_bytes_ = bytes;
+  if (fits && charge_) charge_->GrowTo(bytes);
+  KvReplyForm form = calls_[place] ? std::move(calls_[place]->reply) : KvReplyForm();
+  if (const auto seen = std::exchange(form.session, std::nullopt)) {
+    session_->Note(seen->bucket, seen->key, reply.seen, reply.primaries);
+  }
+  results_[place] = BatchResult(reply, std::move(form), fits, front_->now().wall, &document_);
+  ++answered_;
+}
+
+}  // namespace eddy::server
