@@ -36,6 +36,12 @@ bool IsNumericHost(const std::string& host) {
          ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1;
 }
 
+wire::Hello HelloTo(const Address& address, const ConnectionOptions& options) {
+  return {.cluster = options.cluster,
+          .software = options.software,
+          .node = options.relayed ? address.node : NodeId()};
+}
+
 }  // namespace
 
 int PollMilliseconds(TimePoint until) {
@@ -46,10 +52,7 @@ int PollMilliseconds(TimePoint until) {
 
 Connection::Connection(Address address, ConnectionOptions options)
     : address_(std::move(address)), options_(std::move(options)) {
-  encoder_.AppendHello(wire::Hello{.cluster = options_.cluster,
-                                   .software = options_.software,
-                                   .node = options_.relayed ? address_.node : NodeId()},
-                       &out_);
+  encoder_.AppendHello(HelloTo(address_, options_), &out_);
 }
 
 Connection::~Connection() { CloseSocket(); }
@@ -126,12 +129,7 @@ void Connection::StartConnecting() {
 void Connection::FinishConnecting() {
   if (lookup_ != nullptr) return FinishLookup();
   pollfd poll_fd{.fd = fd_, .events = POLLOUT, .revents = 0};
-  if (::poll(&poll_fd, 1, 0) != 1) {
-    if (!IsOutOfPatience()) return;
-    patience_ *= 2;
-    dialer_.Postpone();
-    return StartConnecting();
-  }
+  if (::poll(&poll_fd, 1, 0) != 1) return;
   if (!dialer_.Succeeded(fd_)) return StartConnecting();
   connected_ = true;
   if (options_.tls != nullptr) {
@@ -141,9 +139,11 @@ void Connection::FinishConnecting() {
 }
 
 TimePoint Connection::WakeAt(TimePoint until) const {
+  // The kernel of a hung node still accepts connections.
+  const bool is_silent = received_at_ == TimePoint();
   const bool tries_others = lookup_ != nullptr
                                 ? lookup_->last_good().has_value()
-                                : !connected_ && !broken_ && dialer_.addresses_left() > 1;
+                                : is_silent && !broken_ && dialer_.addresses_left() > 1;
   return tries_others ? std::min(until, tried_at_ + patience_) : until;
 }
 
@@ -204,12 +204,24 @@ void Connection::Flush() {
 
 void Connection::Advance() {
   if (!broken_ && !connected_) FinishConnecting();
-  if (broken_ || !connected_) return;
-  Flush();
-  Fill();
-  // What came may have been about the connection itself, and waits for an answer.
-  if (tls_ != nullptr && !broken_) Flush();
-  if (!ready_) TakeHello();
+  if (!broken_ && connected_) {
+    Flush();
+    Fill();
+    // What came may have been about the connection itself, and waits for an answer.
+    if (tls_ != nullptr && !broken_) Flush();
+    if (!ready_) TakeHello();
+  }
+  if (ready_ || lookup_ != nullptr || !IsOutOfPatience()) return;
+  // Only the hello has been sent, so the next address can begin anew.
+  connected_ = false;
+  tls_.reset();
+  sealed_.clear();
+  out_.clear();
+  out_sent_ = 0;
+  encoder_.AppendHello(HelloTo(address_, options_), &out_);
+  patience_ *= 2;
+  dialer_.Postpone();
+  StartConnecting();
 }
 
 void Connection::Fill() {

@@ -31,6 +31,7 @@ std::string QuestionOf(const FollowerOptions& options, milliseconds wait) {
   if (!options.key.empty()) arguments["key_base64"] = EncodeBase64(options.key, Base64::kStandard);
   if (!options.prefix.empty())
     arguments["prefix_base64"] = EncodeBase64(options.prefix, Base64::kStandard);
+  if (options.rows) arguments["rows"] = true;
   if (!options.since.empty()) arguments["since"] = options.since;
   return arguments.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }

@@ -33,6 +33,7 @@ struct FollowerOptions {
   std::string key = {};  // not empty: this one alone
   std::string prefix = {};
   std::string since = {};  // a position, or kAllKeysFirst; empty: from the first Next on
+  bool rows = false;       // changes of rows come too, under their names (base/rows/row_key.h)
   // Asked some times a second while Next waits; true ends that with kTimeout.
   std::function<bool()> interrupted = [] { return false; };
 };

@@ -9,7 +9,7 @@ RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       librocksdb7.8 libuv1 liburing2 libhttp-parser2.9 libfmt9 libedit2 libjemalloc2 libssl3 tini \
       libcurl4 libpugixml1v5 ca-certificates \
-      liblzf1 libzstd1 libsimdjson14 zlib1g \
+      libcsv3 liblzf1 libzstd1 libsimdjson14 zlib1g \
  && apt-get clean \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 7400 --user-group --no-create-home --shell /usr/sbin/nologin eddy \

@@ -1,4 +1,5 @@
 find_package(CLI11 CONFIG REQUIRED)
+find_library(CSV_LIBRARY csv REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
@@ -43,7 +44,8 @@ eddy_library(eddy_tools
           migrate/http_client.cc migrate/rdb_source.cc migrate/redis_client.cc migrate/redis_source.cc migrate/riak_answer.cc
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
-          migrate/source_file.cc
+          migrate/source_file.cc migrate/riak_data_types.cc
+          migrate/columns/column_keys.cc migrate/columns/column_source.cc migrate/columns/csv_reader.cc ctl/rows/index_marks.cc
           backup/export/collection_pager.cc ctl/data/bucket_losses.cc
           backup/export/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
@@ -60,7 +62,7 @@ eddy_library(eddy_tools
           backup/transfer/file_download.cc backup/transfer/kept_download.cc backup/transfer/object_reuse.cc
           backup/restore/record_queue.cc backup/restore/restored_item.cc
   LINKS eddy_backup_reader eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
-target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
+target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB ${CSV_LIBRARY})
 target_link_libraries(eddy_tools PUBLIC eddy_version)
 target_link_libraries(eddy_tools PUBLIC eddy_access eddy_settings)
 target_link_libraries(eddy_tools PUBLIC eddy_password CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
@@ -93,6 +95,7 @@ eddy_library(eddy_commands
           ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
           ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc
           ctl/data/other_buckets.cc ctl/data/watch_command.cc
+          ctl/rows/index_check.cc ctl/rows/index_repair_command.cc ctl/rows/range_commands.cc
   LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 # These commands have private names that the library also uses, so they cannot share its unit.

@@ -235,7 +235,11 @@ void eddy_client::Start(Call call) {
   if (wrong) return Finish(call, MakeReply(*wrong));
   if (!request.command.empty()) return StartCommand(std::move(call));
   auto* const put = std::get_if<eddy::wire::PutAction>(&request.request.action);
-  if (put != nullptr && request.ttl) put->expires_at = eddy::library::ExpiryIn(*request.ttl);
+  if (put != nullptr && request.ttl) {
+    // A node counts the duration from its own clock. One of version 0.6 takes the time instead.
+    put->expires_at = eddy::library::ExpiryIn(*request.ttl);
+    if (put->expires_at != eddy::WallTime::max()) put->ttl = *request.ttl;
+  }
   if (eddy::lattice::Metadata metadata(request.metadata); !metadata.empty()) {
     const eddy::Status ok = put != nullptr
                                 ? metadata.Check()
@@ -243,15 +247,23 @@ void eddy_client::Start(Call call) {
     if (!ok) return Finish(call, MakeReply(ok.error()));
     put->metadata = std::move(metadata);
   }
+  const auto* const page = std::get_if<eddy::wire::RangeAction>(&request.request.action);
+  if (page != nullptr && page->IsWrite() && page->range.IsUnbounded() &&
+      !request.deletes_all_rows) {
+    return Finish(call,
+                  MakeReply({Code::kInvalidArgument,
+                             "nothing deleted: give a bound, or ask for all rows of the key"}));
+  }
   const bool conditional = request.version.has_value();
   if (conditional) request.request.action = eddy::library::ConditionalAction(request);
   const bool once = std::holds_alternative<eddy::wire::EditAction>(request.request.action);
   eddy::wire::ClientRequest sent = std::move(request.request);
   client_->Submit(
       std::move(sent),
-      [this, call = std::move(call), conditional](auto reply) mutable {
-        Finish(call,
-               conditional ? MakeConditionalReply(std::move(reply)) : MakeReply(std::move(reply)));
+      [this, call = std::move(call), conditional, is_page = page != nullptr](auto reply) mutable {
+        Finish(call, conditional ? MakeConditionalReply(std::move(reply))
+                     : is_page   ? eddy::library::MakePageReply(std::move(reply))
+                                 : MakeReply(std::move(reply)));
       },
       once);
 }

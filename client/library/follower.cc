@@ -38,12 +38,26 @@ struct eddy_follower {
   pid_t process = ::getpid();  // whose connections these are
 };
 
-eddy_follower* eddy_follow(eddy_client* client, eddy_text bucket, eddy_text prefix,
-                           eddy_text since) {
+namespace {
+
+eddy_follower* NewFollower(eddy_client* client, eddy::client::FollowerOptions options) {
   const auto access = client->Access();
   if (!access) return new eddy_follower{std::unexpected(access.error())};
-  return new eddy_follower{eddy::client::Follower(
-      *access, {.bucket = Copy(bucket), .prefix = Copy(prefix), .since = Copy(since)})};
+  return new eddy_follower{eddy::client::Follower(*access, std::move(options))};
+}
+
+}  // namespace
+
+eddy_follower* eddy_follow(eddy_client* client, eddy_text bucket, eddy_text prefix,
+                           eddy_text since) {
+  return NewFollower(client,
+                     {.bucket = Copy(bucket), .prefix = Copy(prefix), .since = Copy(since)});
+}
+
+eddy_follower* eddy_follow_rows(eddy_client* client, eddy_text bucket, eddy_text prefix,
+                                eddy_text since) {
+  return NewFollower(
+      client, {.bucket = Copy(bucket), .prefix = Copy(prefix), .since = Copy(since), .rows = true});
 }
 
 void eddy_follower_free(eddy_follower* follower) { delete follower; }
@@ -60,7 +74,7 @@ eddy_reply* eddy_follower_next(eddy_follower* follower, int64_t wait_ms) {
   if (event == EDDY_COLLECTION) change->read.siblings.clear();
   auto reply = MakeReply(std::move(change->read));
   reply->event = event;
-  reply->key = std::move(change->key);
+  reply->SetName(change->key);
   return reply.release();
 }
 

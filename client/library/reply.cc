@@ -6,10 +6,12 @@
 #include <tuple>
 #include <utility>
 
+#include "base/rows/row_key.h"
 #include "model/types/reply.h"
 #include "model/types/version.h"
 #include "wire/equal_siblings.h"
 #include "wire/expiry.h"
+#include "wire/rows/row_page.h"
 
 namespace eddy::library {
 
@@ -90,6 +92,12 @@ const std::pair<const std::string, std::string>* MetadataEntry(const eddy_reply*
   return &*std::next(reply->metadata.at(index).entries.begin(), static_cast<ptrdiff_t>(entry));
 }
 
+// Null beyond the last value or term.
+const lattice::Metadata::Term* TermAt(const eddy_reply* reply, size_t index, size_t term) {
+  if (term >= eddy_reply_terms_size(reply, index)) return nullptr;
+  return &*std::next(reply->metadata.at(index).terms.begin(), static_cast<ptrdiff_t>(term));
+}
+
 // A failed command has none, and whoever did not look at the error reads nothing.
 const eddy_item& ItemOr(const eddy_item* item) {
   static const eddy_item none;
@@ -110,6 +118,22 @@ std::unique_ptr<eddy_reply> MakeReply(wire::ClientReply reply) {
   for (size_t index = 0; index < made->reply.siblings.size(); ++index) {
     const lattice::Metadata& metadata = made->reply.siblings[index].metadata;
     if (!metadata.empty()) made->metadata.emplace(index, metadata.Shown());
+  }
+  return made;
+}
+
+std::unique_ptr<eddy_reply> MakePageReply(wire::ClientReply reply) {
+  auto page = wire::RowPage::Decode(std::exchange(reply.result, {}));
+  if (!reply.error && !page) reply.error = page.error();
+  auto made = std::make_unique<eddy_reply>(eddy_reply{.reply = std::move(reply)});
+  if (made->reply.error) return made;
+  made->next = page->next.value_or("");
+  made->deleted = page->changed;
+  for (wire::RowPage::Row& row : page->rows) {
+    eddy_reply& shown =
+        *made->rows.emplace_back(MakeReply(std::move(row.read).value_or(wire::ClientReply())));
+    shown.SetName(row.name);
+    shown.term = std::move(row.term);
   }
   return made;
 }
@@ -153,6 +177,11 @@ eddy_reply* NewReplyOf(std::vector<std::string> values) {
 
 using eddy::library::ItemOr;
 using eddy::library::Text;
+
+void eddy_reply::SetName(std::string_view name) {
+  key = eddy::OwnerOfKey(name);
+  sort = eddy::RowKey::Parse(name).value_or(eddy::RowKey()).sort;
+}
 
 void eddy_reply_free(eddy_reply* reply) { delete reply; }
 
@@ -200,6 +229,32 @@ eddy_text eddy_reply_metadata_value(const eddy_reply* reply, size_t index, size_
   const auto* const found = eddy::library::MetadataEntry(reply, index, entry);
   return found == nullptr ? eddy_text{} : Text(found->second);
 }
+
+size_t eddy_reply_terms_size(const eddy_reply* reply, size_t index) {
+  const auto found = reply->metadata.find(index);
+  return found == reply->metadata.end() ? 0 : found->second.terms.size();
+}
+
+eddy_text eddy_reply_terms_index(const eddy_reply* reply, size_t index, size_t term) {
+  const auto* const found = eddy::library::TermAt(reply, index, term);
+  return found == nullptr ? eddy_text{} : Text(found->index);
+}
+
+eddy_text eddy_reply_terms_term(const eddy_reply* reply, size_t index, size_t term) {
+  const auto* const found = eddy::library::TermAt(reply, index, term);
+  return found == nullptr ? eddy_text{} : Text(found->term);
+}
+
+size_t eddy_reply_rows(const eddy_reply* reply) { return reply->rows.size(); }
+
+const eddy_reply* eddy_reply_row(const eddy_reply* reply, size_t index) {
+  return index < reply->rows.size() ? reply->rows[index].get() : nullptr;
+}
+
+eddy_text eddy_reply_sort(const eddy_reply* reply) { return Text(reply->sort); }
+eddy_text eddy_reply_term(const eddy_reply* reply) { return Text(reply->term); }
+eddy_text eddy_reply_next(const eddy_reply* reply) { return Text(reply->next); }
+uint64_t eddy_reply_deleted(const eddy_reply* reply) { return reply->deleted; }
 
 eddy_text eddy_reply_version(const eddy_reply* reply) { return Text(reply->version); }
 eddy_text eddy_reply_context(const eddy_reply* reply) { return Text(reply->reply.context); }

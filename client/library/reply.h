@@ -29,13 +29,24 @@ struct eddy_reply {
   std::string session = {};
   int event = EDDY_NO_EVENT;
   std::string key = {};
+  std::string sort = {};
+  std::string term = {};
+  // Of a page.
+  std::vector<std::unique_ptr<eddy_reply>> rows = {};
+  std::string next = {};
+  uint64_t deleted = 0;
   bool has_item = false;
   eddy_item item = {};
+
+  // Sets the key, and for the name of a row also the sort key.
+  void SetName(std::string_view name);
 };
 
 namespace eddy::library {
 
 std::unique_ptr<eddy_reply> MakeReply(wire::ClientReply reply);
+// Of a wire::RangeAction.
+std::unique_ptr<eddy_reply> MakePageReply(wire::ClientReply reply);
 // Of a command: what Redis would call an error of the command is kInvalidArgument.
 std::unique_ptr<eddy_reply> MakeCommandReply(wire::ClientReply reply);
 // Of a write that was to be done for one version of the key alone

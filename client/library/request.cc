@@ -16,9 +16,10 @@ namespace {
 
 eddy_request* NewRequest(eddy_text bucket, eddy_text key,
                          decltype(wire::ClientRequest::action) action) {
-  return new eddy_request{.request = {.bucket = std::string(View(bucket)),
-                                      .key = std::string(View(key)),
-                                      .action = std::move(action)}};
+  auto* const request = new eddy_request{
+      .request = {.bucket = Copy(bucket), .key = Copy(key), .action = std::move(action)}};
+  if (IsRowKey(View(key))) request->wrong = NameOfRow(View(key), std::nullopt).error();
+  return request;
 }
 
 void Complain(eddy_request* request, std::string text) {
@@ -39,6 +40,16 @@ std::optional<uint8_t>* QuorumSize(wire::QuorumOptions* quorum, int setting) {
     default:
       return nullptr;
   }
+}
+
+void SetOfPage(eddy_request* request, int setting, int64_t value) {
+  auto* const page = std::get_if<wire::RangeAction>(&request->request.action);
+  if (page == nullptr) return Complain(request, "only a page of rows or keys has this setting");
+  if (setting == EDDY_REVERSE) page->reverse = value != 0;
+  if (setting == EDDY_ALL_ROWS) request->deletes_all_rows = value != 0;
+  if (setting != EDDY_LIMIT) return;
+  if (value < 1 || value > wire::kListLimitMax) return Complain(request, "a limit is 1 to 1,000");
+  page->limit = static_cast<uint32_t>(value);
 }
 
 void Set(eddy_request* request, int setting, int64_t value) {
@@ -91,6 +102,10 @@ void Set(eddy_request* request, int setting, int64_t value) {
         return;
       }
       return Complain(request, "only a get can be for an update");
+    case EDDY_LIMIT:
+    case EDDY_REVERSE:
+    case EDDY_ALL_ROWS:
+      return SetOfPage(request, setting, value);
     case EDDY_REPEAT:
       if (request->command.empty()) return Complain(request, "only a command may be done twice");
       request->may_repeat = value != 0;
@@ -142,6 +157,50 @@ eddy_request* eddy_request_command(eddy_text bucket, eddy_text key, const eddy_t
   return request;
 }
 
+eddy_request* eddy_request_rows(eddy_text bucket, eddy_text key) {
+  return eddy::library::NewRequest(bucket, key, eddy::wire::RangeAction{});
+}
+
+eddy_request* eddy_request_delete_rows(eddy_text bucket, eddy_text key) {
+  using eddy::wire::RangeAction;
+  return eddy::library::NewRequest(
+      bucket, key,
+      RangeAction{.kind = RangeAction::Kind::kDelete, .limit = eddy::wire::kListLimitMax});
+}
+
+eddy_request* eddy_request_find(eddy_text bucket, eddy_text index) {
+  using eddy::wire::RangeAction;
+  return eddy::library::NewRequest(bucket, index, RangeAction{.kind = RangeAction::Kind::kLookUp});
+}
+
+void eddy_request_set_bound(eddy_request* request, int bound, eddy_text text) {
+  auto* const page = std::get_if<eddy::wire::RangeAction>(&request->request.action);
+  if (page == nullptr || bound < EDDY_FROM || bound > EDDY_AFTER) {
+    return eddy::library::Complain(
+        request, "only a page of rows or keys has bounds, EDDY_FROM to EDDY_AFTER");
+  }
+  if (bound == EDDY_FROM || bound == EDDY_TERM) page->range.AtLeast(View(text));
+  if (bound == EDDY_TO || bound == EDDY_TERM) page->range.AtMost(View(text));
+  if (bound == EDDY_PREFIX) page->range.WithPrefix(View(text));
+  if (bound == EDDY_AFTER) page->after = View(text);
+}
+
+void eddy_request_set_sort(eddy_request* request, eddy_text sort) {
+  eddy::wire::ClientRequest& made = request->request;
+  if (std::holds_alternative<eddy::wire::RangeAction>(made.action)) {
+    return eddy::library::Complain(request, "a page has bounds, and no sort key");
+  }
+  auto name = eddy::NameOfRow(eddy::OwnerOfKey(made.key), std::string(View(sort)));
+  if (!name) return eddy::library::Complain(request, name.error().text);
+  made.key = *std::move(name);
+  if (request->session) made.seen = request->session->SeenOf(made.bucket, made.key);
+}
+
+void eddy_request_add_term(eddy_request* request, eddy_text index, eddy_text term) {
+  request->metadata.terms.insert(
+      {.index = std::string(View(index)), .term = std::string(View(term))});
+}
+
 void eddy_request_set_context(eddy_request* request, eddy_text context) {
   if (auto* const put = std::get_if<eddy::wire::PutAction>(&request->request.action)) {
     put->context = View(context);
@@ -153,7 +212,8 @@ void eddy_request_set_context(eddy_request* request, eddy_text context) {
 }
 
 void eddy_request_set_version(eddy_request* request, eddy_text version) {
-  if (!request->request.IsWrite()) {
+  if (!request->request.IsWrite() ||
+      std::holds_alternative<eddy::wire::RangeAction>(request->request.action)) {
     return eddy::library::Complain(request, "only a put and a delete take a version");
   }
   request->version = View(version);
@@ -168,11 +228,26 @@ void eddy_request_set_metadata(eddy_request* request, eddy_text name, eddy_text 
 }
 
 void eddy_request_keep_metadata(eddy_request* request, const eddy_reply* read) {
-  if (!read->metadata.empty()) request->metadata = read->metadata.rbegin()->second;
+  const auto* const put = std::get_if<eddy::wire::PutAction>(&request->request.action);
+  eddy::lattice::Metadata::Fields kept;
+  for (const auto& [index, fields] : read->metadata) {
+    kept.terms.insert(fields.terms.begin(), fields.terms.end());
+    if (fields.content_type.empty() && fields.entries.empty()) continue;
+    kept.content_type = fields.content_type;
+    kept.entries = fields.entries;
+  }
+  for (const eddy::wire::ShownSibling& sibling : read->reply.siblings) {
+    if (put != nullptr && sibling.value == put->value) kept = sibling.metadata.Shown();
+  }
+  if (!request->metadata.terms.empty()) kept.terms = request->metadata.terms;
+  request->metadata = std::move(kept);
 }
 
 void eddy_request_set_session(eddy_request* request, eddy_text session) {
   using eddy::wire::SessionToken;
+  if (std::holds_alternative<eddy::wire::RangeAction>(request->request.action)) {
+    return eddy::library::Complain(request, "a page of rows or keys takes no session");
+  }
   auto token = session.size == 0 ? SessionToken() : SessionToken::FromText(View(session));
   if (!token) return eddy::library::Complain(request, token.error().text);
   request->request.seen = token->SeenOf(request->request.bucket, request->request.key);

@@ -20,6 +20,7 @@ struct eddy_request {
   std::string command = {};
   std::string words = {};
   bool may_repeat = false;
+  bool deletes_all_rows = false;
   // Of a write: which version the key must have; empty: none.
   std::optional<std::string> version = {};
   std::optional<eddy::wire::SessionToken> session = {};

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "ring/token.h"
@@ -118,7 +119,7 @@ void BackupReader::Fill(Source* source) {
         continue;
       }
       const auto named = storage::DecodeKey(row.key);
-      Flaw(named ? fmt::format("{}: key {} of bucket {}", directory.name, Quoted(named->key),
+      Flaw(named ? fmt::format("{}: key {} of bucket {}", directory.name, DescribeKey(named->key),
                                Quoted(named->bucket))
                  : directory.name,
            row.record.error().text);
@@ -190,7 +191,7 @@ std::optional<BackupRecord> BackupReader::Read() {
     if (Status ok = record ? TakeLog(key, &*record) : Status(); !ok)
       record = std::unexpected(ok.error());
     if (!record) {
-      Flaw(fmt::format("key {} of bucket {}", Quoted(named->key), Quoted(named->bucket)),
+      Flaw(fmt::format("key {} of bucket {}", DescribeKey(named->key), Quoted(named->bucket)),
            record.error().text);
     } else if (!record->empty()) {
       return BackupRecord{.key = std::move(key),

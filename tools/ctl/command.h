@@ -53,7 +53,9 @@ void AddQuorumOption(Verb verb, const std::string& name, const std::string& abou
 // Declares the choice between tools/ctl/session.h's ways of routing.
 void AddDirectFlag(Verb verb, bool* direct);
 
-void AddKeyCommands(Verb app);         // put, get, del
+void AddKeyCommands(Verb app);         // put, get, del, command
+void AddRangeCommands(Verb app);       // rows, find
+void AddIndexCommands(Verb app);       // index repair
 void AddTransactionCommand(Verb app);  // txn
 void AddClusterCommands(Verb app);     // status, health
 void AddRingCommand(Verb app);         // ring

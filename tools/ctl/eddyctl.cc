@@ -356,6 +356,8 @@ void AddVerbs(CommandLine* line) {
   AddKeyCommands(program);
   AddTransactionCommand(program);
   AddKeysCommand(program);
+  AddRangeCommands(program);
+  AddIndexCommands(program);
   AddWatchCommand(program);
   AddClusterCommands(program);
   AddRingCommand(program);
@@ -407,10 +409,11 @@ std::vector<CommandGroup> HelpGroups() {
   return {{"Common commands",
            {"status", "get", "put", "del", "keys", "explain", "ring", "top", "doctor", "demo"}},
           {"Data commands",
-           {"bucket", "siblings", "watch", "txn", "table", "import", "export", "backup"}},
+           {"bucket", "rows", "find", "command", "siblings", "watch", "txn", "table", "import",
+            "export", "backup"}},
           {"Cluster commands",
            {"members", "cluster", "transfers", "region", "leader", "upgrade", "wait"}},
-          {"Repair and maintenance commands", {"hints", "repair", "compact", "tasks"}},
+          {"Repair and maintenance commands", {"hints", "repair", "index", "compact", "tasks"}},
           {"Diagnostic commands",
            {"health", "trace", "slow", "history", "log-level", "inspect", "debug"}},
           {"Configuration and security commands", {"config", "settings", "user", "cert"}},

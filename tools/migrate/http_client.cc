@@ -67,7 +67,9 @@ bool TakeHeader(std::string_view line, std::map<std::string, std::string>* heade
   std::string_view value = line.substr(colon + 1);
   while (value.starts_with(' ')) value.remove_prefix(1);
   while (value.ends_with(' ')) value.remove_suffix(1);
-  (*headers)[LowerCase(line.substr(0, colon))] = value;
+  // HTTP lets a list come as several headers, and Riak sends a sibling's index terms like that.
+  std::string& list = (*headers)[LowerCase(line.substr(0, colon))];
+  list.append(list.empty() ? "" : ", ").append(value);
   return true;
 }
 

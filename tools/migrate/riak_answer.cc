@@ -1,7 +1,9 @@
 #include "tools/migrate/riak_answer.h"
 
 #include <algorithm>
+#include <array>
 #include <ctime>
+#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,7 +12,9 @@
 #include "base/limits.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
+#include "model/types/structures/number.h"
 #include "tools/json_input.h"
+#include "tools/migrate/columns/column_keys.h"
 #include "tools/migrate/content_encoding.h"
 
 namespace eddy::tools {
@@ -39,20 +43,57 @@ std::string DataTypeIn(const Headers& headers) {
   return type->second.substr(0, type->second.find(';')).substr(kApplication.size());
 }
 
-lattice::Metadata RiakMetadata(const Headers& headers) {
-  constexpr std::string_view kPrefix = "x-riak-meta-";
+// Riak returns the metadata of a Protocol Buffers client under its bare name, so every header counts
+// as metadata unless Riak or a proxy is known to send it.
+bool IsRiaksOwnHeader(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"accept-ranges", "age", "alt-svc", "cache-control", "connection", "date", "etag", "expires",
+       "keep-alive", "last-modified", "link", "location", "server", "set-cookie",
+       "strict-transport-security", "transfer-encoding", "vary", "via"});
+  constexpr auto kPrefixes =
+      std::to_array<std::string_view>({"access-control-", "content-", "x-riak-"});
+  return std::ranges::count(kNames, name) > 0 ||
+         std::ranges::any_of(kPrefixes, [&](auto prefix) { return name.starts_with(prefix); });
+}
+
+// `list`: the terms, with ", " between them.
+void AddRiakTerms(const std::string& index, std::string_view list,
+                  lattice::Metadata::Fields* fields, RiakOmissions* omitted) {
+  for (const auto part : std::views::split(list, std::string_view(", "))) {
+    std::string term(part.begin(), part.end());
+    if (index.ends_with("_int")) {
+      const int64_t number = types::ParseInteger(term).value_or(-1);
+      term = number < 0 ? "" : SortableInteger(number);
+    }
+    lattice::Metadata::Fields with{.terms = fields->terms};
+    with.terms.insert({.index = index, .term = std::move(term)});
+    if (lattice::Metadata(with).Check()) {
+      fields->terms = std::move(with.terms);
+    } else {
+      ++(*omitted)[fmt::format(
+          "terms of the index {} that are negative, no UTF-8, too long or too many",
+          Quoted(index))];
+    }
+  }
+}
+
+lattice::Metadata RiakMetadata(const Headers& headers, RiakOmissions* omitted) {
+  constexpr std::string_view kMeta = "x-riak-meta-";
+  constexpr std::string_view kIndex = "x-riak-index-";
   lattice::Metadata::Fields fields;
   for (const auto& [name, value] : headers) {
     if (name == "content-type") fields.content_type = value;
-    if (!name.starts_with(kPrefix)) continue;
-    fields.entries[name.substr(kPrefix.size())] = value;
+    if (name == "link" && value.contains("riaktag=")) ++(*omitted)["values' links"];
+    if (name.starts_with(kIndex)) AddRiakTerms(name.substr(kIndex.size()), value, &fields, omitted);
+    if (name.starts_with(kMeta)) fields.entries[name.substr(kMeta.size())] = value;
+    if (!IsRiaksOwnHeader(name)) fields.entries.try_emplace(name, value);
   }
   return lattice::Metadata(fields);
 }
 
 // Of an object or of one sibling. Eddy keeps no Content-Encoding, so a reader could not tell that a
 // value is compressed.
-Result<Entry::Value> RiakValue(const Headers& headers, std::string body) {
+Result<Entry::Value> RiakValue(const Headers& headers, std::string body, RiakOmissions* omitted) {
   if (const std::string type = DataTypeIn(headers); !type.empty()) {
     return Fail(Code::kUnsupported, fmt::format("it is a {}, a data type that Eddy lacks", type));
   }
@@ -62,7 +103,7 @@ Result<Entry::Value> RiakValue(const Headers& headers, std::string body) {
     if (!decoded) return std::unexpected(decoded.error());
     body = *std::move(decoded);
   }
-  return Entry::Value{.bytes = std::move(body), .metadata = RiakMetadata(headers)};
+  return Entry::Value{.bytes = std::move(body), .metadata = RiakMetadata(headers, omitted)};
 }
 
 // multipart/mixed; boundary=XYZ
@@ -78,7 +119,8 @@ std::string BoundaryIn(std::string_view type) {
   return std::string(boundary);
 }
 
-Result<std::vector<Entry::Value>> Siblings(const HttpAnswer& answer, const std::string& boundary) {
+Result<std::vector<Entry::Value>> Siblings(const HttpAnswer& answer, const std::string& boundary,
+                                           RiakOmissions* omitted) {
   constexpr std::string_view kLineEnd = "\r\n";
   const std::string begin = "--" + boundary;
   const std::string between = "\r\n--" + boundary;
@@ -107,7 +149,7 @@ Result<std::vector<Entry::Value>> Siblings(const HttpAnswer& answer, const std::
     if (end == std::string_view::npos) return NotAsDocumented("siblings that are cut off");
     // A delete that was concurrent with other writes is a sibling, too.
     if (!headers.contains("x-riak-deleted")) {
-      auto value = RiakValue(headers, std::string(rest.substr(0, end)));
+      auto value = RiakValue(headers, std::string(rest.substr(0, end)), omitted);
       if (!value) return std::unexpected(value.error());
       bytes += value->bytes.size();
       if (bytes > kRecordBytesMax) {
@@ -146,7 +188,7 @@ size_t EndOfObject(std::string_view text) {
 
 }  // namespace
 
-Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer) {
+Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer, RiakOmissions* omitted) {
   constexpr int kFound = 200;
   constexpr int kSeveral = 300;
   constexpr int kNotFound = 404;
@@ -160,12 +202,12 @@ Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer) {
                 "deleted. Bring all Riak nodes up and import again");
   }
   if (answer.status == kSeveral)
-    return Siblings(answer, BoundaryIn(answer.headers["content-type"]));
+    return Siblings(answer, BoundaryIn(answer.headers["content-type"]), omitted);
   if (answer.status != kFound) {
     return Fail(Code::kUnavailable, fmt::format("Riak answers {}: {}", answer.status,
                                                 answer.body.substr(0, answer.body.find('\n'))));
   }
-  auto value = RiakValue(answer.headers, std::move(answer.body));
+  auto value = RiakValue(answer.headers, std::move(answer.body), omitted);
   if (!value) return std::unexpected(value.error());
   std::vector<Entry::Value> values;
   values.push_back(*std::move(value));

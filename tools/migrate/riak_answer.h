@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,10 +14,13 @@
 
 namespace eddy::tools {
 
+// What objects have that is not imported, such as "links", and how often.
+using RiakOmissions = std::map<std::string, uint64_t>;
+
 // The values of an object, decompressed: of several siblings the one that was written last comes
 // last. None: Riak has a tombstone for it. kUnavailable: Riak could not read it now, or found
 // nothing at all; kUnsupported: it is a data type, or not as documented.
-[[nodiscard]] Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer);
+[[nodiscard]] Result<std::vector<Entry::Value>> ValuesOf(HttpAnswer answer, RiakOmissions* omitted);
 // "riak_counter", "riak_set" and so on; empty for an ordinary object.
 std::string DataTypeOf(const HttpAnswer& answer);
 

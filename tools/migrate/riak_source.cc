@@ -4,9 +4,11 @@
 
 #include <fmt/format.h>
 
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "tools/migrate/riak_answer.h"
+#include "tools/migrate/riak_data_types.h"
 #include "tools/migrate/url.h"
 
 namespace eddy::tools {
@@ -151,6 +153,35 @@ Result<HttpAnswer> RiakSource::TakeObject(const Asked& asked) const {
   return answer && again && again->status == answer->status ? answer : again;
 }
 
+Result<std::vector<Entry::Value>> RiakSource::ReadDataType(const Asked& asked) {
+  // The default bucket type has only the counters of Riak 1.4.
+  const bool is_old_counter = prefix_.empty() || prefix_ == "/types/default";
+  const std::string path =
+      fmt::format("{}/buckets/{}/{}/{}?{}", is_old_counter ? "" : prefix_, Escaped(asked.bucket),
+                  is_old_counter ? "counters" : "datatypes", Escaped(asked.key), kRiakReadOptions);
+  if (Status sent = asked.client->Send(path, "*/*"); !sent) return std::unexpected(sent.error());
+  const auto answer = asked.client->Take();
+  if (!answer) return std::unexpected(answer.error());
+  if (answer->status != kRiakOk) {
+    return Fail(Code::kUnavailable, fmt::format("Riak answers {} to GET {}", answer->status, path));
+  }
+  auto values = ValuesOfDataType(answer->body);
+  if (values && values->empty()) ++empty_collections_;
+  return values;
+}
+
+SourceExtras RiakSource::extras() const {
+  SourceExtras extras{.left_out = left_out_};
+  for (const auto& [what, count] : omitted_)
+    extras.left_out.push_back(fmt::format("{} {}", FormatCount(count), what));
+  if (empty_collections_ > 0) {
+    extras.warnings.push_back(
+        fmt::format("{} sets and maps are empty, and read as absent keys in Eddy",
+                    FormatCount(empty_collections_)));
+  }
+  return extras;
+}
+
 Result<std::optional<SourceKey>> RiakSource::Next() {
   for (;;) {
     if (const Status sent = AskForMore(); !sent) return std::unexpected(sent.error());
@@ -159,11 +190,18 @@ Result<std::optional<SourceKey>> RiakSource::Next() {
     asked_.pop_front();
     auto answer = TakeObject(first);
     if (!answer && answer.error().code != Code::kTooLarge) return std::unexpected(answer.error());
+    const std::string type = answer ? DataTypeOf(*answer) : "";
+    const bool is_converted = IsImportedDataType(type);
+    auto values = is_converted ? ReadDataType(first)
+                  : answer     ? ValuesOf(*std::move(answer), &omitted_)
+                               : std::unexpected(answer.error());
     idle_.push_back(std::move(first.client));
     SourceKey key{.number = ++keys_,
                   .entry = {.bucket = std::move(first.bucket), .key = std::move(first.key)},
-                  .unsupported_type = answer ? DataTypeOf(*answer) : ""};
-    auto values = answer ? ValuesOf(*std::move(answer)) : std::unexpected(answer.error());
+                  .unsupported_type = is_converted ? "" : type};
+    // Eddy would take it for a row.
+    if (const auto name = NameOfRow(key.entry.key, std::nullopt); !name)
+      values = std::unexpected(name.error());
     if (!values) {
       key.refused = values.error();
     } else if (values->empty()) {

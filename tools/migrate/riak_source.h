@@ -16,6 +16,7 @@
 #include "client/address.h"
 #include "tools/migrate/http_client.h"
 #include "tools/migrate/name_spool.h"
+#include "tools/migrate/riak_answer.h"
 #include "tools/migrate/source.h"
 
 namespace eddy::tools {
@@ -32,7 +33,7 @@ class RiakSource final : public Source {
   Result<std::optional<SourceKey>> Next() override;
   uint64_t done() const override { return keys_; }
   std::optional<uint64_t> total() const override { return total_; }
-  SourceExtras extras() const override { return {.left_out = left_out_}; }
+  SourceExtras extras() const override;
 
  private:
   // Gets that are on their way, each on a connection of its own.
@@ -57,6 +58,8 @@ class RiakSource final : public Source {
   [[nodiscard]] Status AskForMore();
   [[nodiscard]] Status Ask(const Asked& asked, std::string_view options) const;
   [[nodiscard]] Result<HttpAnswer> TakeObject(const Asked& asked) const;
+  // An object's own bytes are in Erlang's format, so another path has to show the value.
+  [[nodiscard]] Result<std::vector<Entry::Value>> ReadDataType(const Asked& asked);
 
   const client::Address address_;
   const SourceOptions options_;
@@ -68,6 +71,8 @@ class RiakSource final : public Source {
   uint64_t keys_ = 0;
   std::optional<uint64_t> total_;  // known after the listing
   std::vector<std::string> left_out_;
+  RiakOmissions omitted_;
+  uint64_t empty_collections_ = 0;
 };
 
 }  // namespace eddy::tools

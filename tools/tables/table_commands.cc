@@ -13,6 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/table.h"
@@ -164,7 +165,7 @@ std::optional<Json> AskTablePlacement(const GlobalOptions& global, const std::st
   const auto defined = AskTables(global, *status);
   if (!defined || !defined->contains(name)) return std::nullopt;
   const std::string bucket(ListedParent(defined->at(name).parent));
-  const std::vector<insight::BucketVerdict> verdicts = AskBucketVerdicts(global);
+  const std::vector<insight::BucketVerdict> verdicts = AskTableVerdicts(global);
   const insight::BucketVerdict* const verdict = insight::FindVerdict(verdicts, bucket);
   if (verdict == nullptr) return std::nullopt;
   Json placement = insight::ToJson(*verdict);
@@ -414,7 +415,8 @@ Option AddItemOptions(Verb verb, Option bucket, ItemOptions* item) {
       verb.Take("--table", &item->table, "KEY is the partition key of an item of this table")
           .Value("NAME")
           .Excludes(bucket);
-  verb.Take("--sort", &item->sort, "The item's sort key").Value("KEY").Needs(table);
+  verb.Take("--sort", &item->sort, "The sort key of a row, or with --table of the item")
+      .Value("KEY");
   return table;
 }
 
@@ -427,7 +429,12 @@ Result<std::string> ResolveKey(const GlobalOptions& global, ItemOptions* item, s
         fmt::format("--bucket does not look into tables: for an item, use --table {}.",
                     ShellQuoted(bucket->substr(kPrefix.size()))));
   }
-  if (table.empty()) return fmt::format("{} in bucket {}", Quoted(*key), Quoted(*bucket));
+  if (table.empty()) {
+    auto name = NameOfRow(*key, item->sort);
+    if (!name) return std::unexpected(name.error());
+    *key = *std::move(name);
+    return fmt::format("{} in bucket {}", DescribeKey(*key), Quoted(*bucket));
+  }
   item->key = {*key};
   if (item->sort) item->key.push_back(*item->sort);
   const auto status = AskStatus(global);

@@ -66,6 +66,11 @@ struct Freer {
 };
 template <class Object, auto kFree>
 using Owned = std::unique_ptr<Object, Freer<kFree>>;
+
+struct ReplyFreer {
+  void operator()(const eddy_reply* /*reply*/) const { eddy_reply_free(owned); }
+  eddy_reply* owned = nullptr;  // null: the reply belongs to a page
+};
 }  // namespace internal
 
 // What a command answers. Borrows from its reply.
@@ -93,12 +98,14 @@ using Values = std::vector<std::string_view>;
 // What replaces them; nullopt deletes the key.
 using Merge = std::function<std::optional<std::string>(const Values&)>;
 
-// What HTTP shows as X-Eddy-Meta-NAME, in a bucket with the property `metadata`.
+// What HTTP shows as X-Eddy-Meta-NAME.
 using Metadata = std::map<std::string, std::string>;
+// The terms of a value, by the names of their indexes.
+using Terms = std::multimap<std::string, std::string>;
 
 class Reply {
  public:
-  explicit Reply(eddy_reply* reply) : reply_(reply) {}
+  explicit Reply(eddy_reply* reply) : reply_(reply, {reply}) {}
 
   // Done.
   explicit operator bool() const { return code() == ErrorCode::kNone; }
@@ -133,7 +140,7 @@ class Reply {
   bool no_primary() const { return eddy_reply_no_primary(reply_.get()) != 0; }
   // Of a Get for an update: the key may hold values that this reply lacks.
   bool blind() const { return eddy_reply_blind(reply_.get()) != 0; }
-  // Of values()[index], in a bucket with the property `metadata`. Names are in lower case.
+  // Of values()[index]. Names are in lower case.
   std::string content_type(size_t index = 0) const {
     return std::string(ToView(eddy_reply_content_type(reply_.get(), index)));
   }
@@ -145,6 +152,32 @@ class Reply {
     }
     return entries;
   }
+  Terms terms(size_t index = 0) const {
+    Terms terms;
+    for (size_t i = 0; i < eddy_reply_terms_size(reply_.get(), index); ++i) {
+      terms.emplace(ToView(eddy_reply_terms_index(reply_.get(), index, i)),
+                    ToView(eddy_reply_terms_term(reply_.get(), index, i)));
+    }
+    return terms;
+  }
+  // Of Rows and Find: each is like the reply to a Get. A page can be short although more follow.
+  std::vector<Reply> rows() const& {
+    std::vector<Reply> rows;
+    for (size_t i = 0; i < eddy_reply_rows(reply_.get()); ++i) {
+      rows.emplace_back(nullptr).reply_.reset(eddy_reply_row(reply_.get(), i));
+    }
+    return rows;
+  }
+  std::vector<Reply> rows() && = delete;
+  // For Range::after. Empty: this is the last page.
+  std::string next() const { return std::string(ToView(eddy_reply_next(reply_.get()))); }
+  uint64_t deleted() const { return eddy_reply_deleted(reply_.get()); }
+  // Of one of those rows, or of a change; empty for a plain key.
+  std::string_view sort() const& { return ToView(eddy_reply_sort(reply_.get())); }
+  std::string_view sort() && = delete;
+  // By which Find has found this key.
+  std::string_view term() const& { return ToView(eddy_reply_term(reply_.get())); }
+  std::string_view term() && = delete;
   // For the write that replaces what this reply has shown, or written.
   std::string_view context() const& { return ToView(eddy_reply_context(reply_.get())); }
   std::string_view context() && = delete;
@@ -153,7 +186,7 @@ class Reply {
   std::string_view version() && = delete;
   Item item() const& { return Item(eddy_reply_item(reply_.get())); }
   Item item() && = delete;
-  // Of a change, and of a write that a sync has left waiting.
+  // Of a change, a row, and a write that a sync has left waiting.
   std::string_view key() const& { return ToView(eddy_reply_key(reply_.get())); }
   std::string_view key() && = delete;
 
@@ -161,7 +194,7 @@ class Reply {
   const eddy_reply* handle() const { return reply_.get(); }
 
  private:
-  internal::Owned<eddy_reply, eddy_reply_free> reply_;
+  std::unique_ptr<const eddy_reply, internal::ReplyFreer> reply_;
 };
 
 // ---- Requests. They borrow their text until they are sent.
@@ -184,7 +217,8 @@ struct Get {
   std::string_view key;
   bool all_siblings = false;  // also where the last writer wins
   Quorum quorum = {};
-  bool for_update = false;  // as EDDY_FOR_UPDATE (eddy/eddy.h)
+  bool for_update = false;                    // as EDDY_FOR_UPDATE (eddy/eddy.h)
+  std::optional<std::string_view> sort = {};  // of one of the key's rows
 };
 
 struct Put {
@@ -194,17 +228,18 @@ struct Put {
   // Of the reply whose values this one replaces. Without it the value stands beside those that
   // there are; where the last writer wins it replaces them.
   std::string_view context = {};
-  std::chrono::milliseconds ttl{};  // by this machine's clock; zero: as long as the bucket says
+  std::chrono::milliseconds ttl{};  // zero: as long as the bucket says
   // In place of a context: only if the key still has this version, "": if nothing is stored.
   // Otherwise kConflict.
   std::optional<std::string_view> if_version = {};
   Quorum quorum = {};
   // Counts if `ttl` is zero. Reply::expires_at_ms() of a read keeps the key's expiry.
   std::optional<int64_t> expires_at_ms = {};
-  // Only for a bucket with the property `metadata`.
   std::string_view content_type = {};
   Metadata metadata = {};
-  const Reply* keep_metadata_of = nullptr;  // a read, for what these two leave out
+  const Reply* keep_metadata_of = nullptr;    // a read, for what these two leave out
+  std::optional<std::string_view> sort = {};  // of one of the key's rows
+  Terms terms = {};                           // none: those of `keep_metadata_of`
 };
 
 struct Delete {
@@ -212,6 +247,41 @@ struct Delete {
   std::string_view key;
   std::string_view context = {};
   std::optional<std::string_view> if_version = {};
+  Quorum quorum = {};
+  std::optional<std::string_view> sort = {};  // of one of the key's rows
+};
+
+// Of sort keys or terms. `from` and `to` are inclusive.
+struct Range {
+  std::optional<std::string_view> from = {};
+  std::optional<std::string_view> to = {};
+  std::string_view prefix = {};
+  std::string_view after = {};  // Reply::next() of the previous page
+  bool reverse = false;
+  std::optional<int> limit = {};  // of the page, at most 1,000
+};
+
+struct Rows {
+  std::string_view bucket;
+  std::string_view key;
+  Range range = {};
+  Quorum quorum = {};
+};
+
+// Deletes one page of rows. Repeat it with Reply::next() until that is empty.
+struct DeleteRows {
+  std::string_view bucket;
+  std::string_view key;
+  Range range = {};
+  bool all = false;  // the range needs no bound
+  Quorum quorum = {};
+};
+
+struct Find {
+  std::string_view bucket;
+  std::string_view index;
+  std::optional<std::string_view> term = {};  // an ordered index takes bounds instead
+  Range range = {};
   Quorum quorum = {};
 };
 
@@ -224,6 +294,7 @@ struct Command {
   std::vector<std::string_view> words;
   bool may_repeat = false;  // it may be done twice: then another node is asked when one dies
   Quorum quorum = {};
+  std::optional<std::string_view> sort = {};  // of one of the key's rows
 };
 
 // How a request becomes the library's own, which eddy_execute or eddy_submit frees.
@@ -248,6 +319,7 @@ inline eddy_request* ToRequest(const Get& get) {
   eddy_request* const request = eddy_request_get(ToText(get.bucket), ToText(get.key));
   if (get.all_siblings) eddy_request_set(request, EDDY_ALL_SIBLINGS, 1);
   if (get.for_update) eddy_request_set(request, EDDY_FOR_UPDATE, 1);
+  if (get.sort) eddy_request_set_sort(request, ToText(*get.sort));
   return With(get.quorum, true, false, request);
 }
 
@@ -258,11 +330,15 @@ inline eddy_request* ToRequest(const Put& put) {
   if (put.if_version) eddy_request_set_version(request, ToText(*put.if_version));
   if (put.ttl != put.ttl.zero()) eddy_request_set(request, EDDY_TTL_MS, put.ttl.count());
   if (put.expires_at_ms) eddy_request_set(request, EDDY_EXPIRES_AT_MS, *put.expires_at_ms);
+  for (const auto& [index, term] : put.terms) {
+    eddy_request_add_term(request, ToText(index), ToText(term));
+  }
   if (put.keep_metadata_of) eddy_request_keep_metadata(request, put.keep_metadata_of->handle());
   if (!put.content_type.empty()) eddy_request_set_content_type(request, ToText(put.content_type));
   for (const auto& [name, value] : put.metadata) {
     eddy_request_set_metadata(request, ToText(name), ToText(value));
   }
+  if (put.sort) eddy_request_set_sort(request, ToText(*put.sort));
   return With(put.quorum, false, true, request);
 }
 
@@ -270,6 +346,7 @@ inline eddy_request* ToRequest(const Delete& gone) {
   eddy_request* const request = eddy_request_delete(ToText(gone.bucket), ToText(gone.key));
   eddy_request_set_context(request, ToText(gone.context));
   if (gone.if_version) eddy_request_set_version(request, ToText(*gone.if_version));
+  if (gone.sort) eddy_request_set_sort(request, ToText(*gone.sort));
   return With(gone.quorum, false, true, request);
 }
 
@@ -279,7 +356,35 @@ inline eddy_request* ToRequest(const Command& command) {
   eddy_request* const request =
       eddy_request_command(ToText(command.bucket), ToText(command.key), words.data(), words.size());
   if (command.may_repeat) eddy_request_set(request, EDDY_REPEAT, 1);
+  if (command.sort) eddy_request_set_sort(request, ToText(*command.sort));
   return With(command.quorum, true, true, request);
+}
+
+inline eddy_request* With(const Range& range, eddy_request* request) {
+  if (range.from) eddy_request_set_bound(request, EDDY_FROM, ToText(*range.from));
+  if (range.to) eddy_request_set_bound(request, EDDY_TO, ToText(*range.to));
+  eddy_request_set_bound(request, EDDY_PREFIX, ToText(range.prefix));
+  eddy_request_set_bound(request, EDDY_AFTER, ToText(range.after));
+  eddy_request_set(request, EDDY_REVERSE, range.reverse ? 1 : 0);
+  if (range.limit) eddy_request_set(request, EDDY_LIMIT, *range.limit);
+  return request;
+}
+
+inline eddy_request* ToRequest(const Rows& rows) {
+  eddy_request* const request = eddy_request_rows(ToText(rows.bucket), ToText(rows.key));
+  return With(rows.quorum, true, false, With(rows.range, request));
+}
+
+inline eddy_request* ToRequest(const DeleteRows& gone) {
+  eddy_request* const request = eddy_request_delete_rows(ToText(gone.bucket), ToText(gone.key));
+  eddy_request_set(request, EDDY_ALL_ROWS, gone.all ? 1 : 0);
+  return With(gone.quorum, true, true, With(gone.range, request));
+}
+
+inline eddy_request* ToRequest(const Find& find) {
+  eddy_request* const request = eddy_request_find(ToText(find.bucket), ToText(find.index));
+  if (find.term) eddy_request_set_bound(request, EDDY_TERM, ToText(*find.term));
+  return With(find.quorum, true, false, With(find.range, request));
 }
 
 }  // namespace internal

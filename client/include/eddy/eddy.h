@@ -112,6 +112,21 @@ eddy_request* eddy_request_delete(eddy_text bucket, eddy_text key);
 // A command of Redis on one key, in its words without the key: {"HINCRBY", "apples", "2"}.
 eddy_request* eddy_request_command(eddy_text bucket, eddy_text key, const eddy_text* words,
                                    size_t count);
+// One page of a key's rows, in the order of their sort keys; see eddy_reply_rows.
+eddy_request* eddy_request_rows(eddy_text bucket, eddy_text key);
+// Deletes one page of them. It needs a bound, or EDDY_ALL_ROWS.
+eddy_request* eddy_request_delete_rows(eddy_text bucket, eddy_text key);
+// One page of the keys that have a term in an index. Give EDDY_TERM, or bounds for an ordered index.
+eddy_request* eddy_request_find(eddy_text bucket, eddy_text index);
+
+// Narrows the sort keys or terms of these three. EDDY_FROM and EDDY_TO are inclusive. EDDY_AFTER
+// takes eddy_reply_next of the previous page.
+enum { EDDY_FROM = 1, EDDY_TO = 2, EDDY_PREFIX = 3, EDDY_TERM = 4, EDDY_AFTER = 5 };
+void eddy_request_set_bound(eddy_request* request, int bound, eddy_text text);
+// Of a get, put, delete or command: it is about the key's row with this sort key.
+void eddy_request_set_sort(eddy_request* request, eddy_text sort);
+// Of a put: a look-up in that index of the bucket finds the value by this term.
+void eddy_request_add_term(eddy_request* request, eddy_text index, eddy_text term);
 // Of a put or delete: the context of the reply whose values it replaces. Without one a put adds a
 // value beside those that there are, or replaces the one that the bucket shows if that is the last.
 void eddy_request_set_context(eddy_request* request, eddy_text context);
@@ -119,18 +134,19 @@ void eddy_request_set_context(eddy_request* request, eddy_text context);
 // earlier reply, "": if nothing is stored; and otherwise EDDY_CONFLICT. In a partition both sides
 // may do so, but in a linearizable bucket.
 void eddy_request_set_version(eddy_request* request, eddy_text version);
-// Of a put into a bucket with the property `metadata`: what HTTP shows as the value's Content-Type
-// and X-Eddy-Meta-NAME. UTF-8 without control characters; up to 2 KB of names and values.
+// Of a put: what HTTP shows as the value's Content-Type and X-Eddy-Meta-NAME.
+// UTF-8 without control characters; up to 2 KB of names and values.
 void eddy_request_set_content_type(eddy_request* request, eddy_text content_type);
 void eddy_request_set_metadata(eddy_request* request, eddy_text name, eddy_text value);
-// Sets both as an update should keep them: from the last of the read's values that has any.
+// Sets both as an update should keep them: from the read's value that equals the put's, or else from
+// the last one that has any. A put without terms gets that value's terms, or else those of all.
 void eddy_request_keep_metadata(eddy_request* request, const eddy_reply* read);
 // Makes it a part of a session, which reads its own writes with any quorum and through any node:
 // eddy_reply_session of the session's last reply, also of another process; "" begins one.
 void eddy_request_set_session(eddy_request* request, eddy_text session);
 
 enum {
-  EDDY_TTL_MS = 1,      // of a put: the value expires after so long, by this machine's clock
+  EDDY_TTL_MS = 1,      // of a put: the value expires after so long
   EDDY_TIMEOUT_MS = 2,  // in place of the client's
   EDDY_R = 3,           // how many replicas must have answered a get,
   EDDY_PR = 4,          // and how many of them be owners of the key; the bucket's if missing
@@ -144,6 +160,9 @@ enum {
                             // eddy_reply_key_expires_ms; 0: as the bucket says
   EDDY_FOR_UPDATE = 11,     // of a get, 1: a put with its context follows. A bucket with siblings
                             // then answers wherever that can succeed; see eddy_reply_blind
+  EDDY_LIMIT = 12,          // of a page: 1 to 1,000 rows or keys; 100 if missing
+  EDDY_REVERSE = 13,        // of a page, 1: from the greatest sort key or term down
+  EDDY_ALL_ROWS = 14,       // of eddy_request_delete_rows, 1: it needs no bound
 };
 // Values for EDDY_R, EDDY_PR, EDDY_W and EDDY_PW besides numbers: one, a majority or all of the
 // key's replicas.
@@ -179,6 +198,20 @@ eddy_text eddy_reply_content_type(const eddy_reply* reply, size_t index);
 size_t eddy_reply_metadata_size(const eddy_reply* reply, size_t index);
 eddy_text eddy_reply_metadata_name(const eddy_reply* reply, size_t index, size_t entry);
 eddy_text eddy_reply_metadata_value(const eddy_reply* reply, size_t index, size_t entry);
+// Of a value: its terms, each with the name of its index.
+size_t eddy_reply_terms_size(const eddy_reply* reply, size_t index);
+eddy_text eddy_reply_terms_index(const eddy_reply* reply, size_t index, size_t term);
+eddy_text eddy_reply_terms_term(const eddy_reply* reply, size_t index, size_t term);
+// Of a page: its rows or keys, each like the reply to a get and with eddy_reply_key. NULL beyond.
+// They belong to the page. A page can be short or empty although more follow.
+size_t eddy_reply_rows(const eddy_reply* reply);
+const eddy_reply* eddy_reply_row(const eddy_reply* reply, size_t index);
+// Of one of those, or of a change: the sort key, "" for a plain key; the term that has found it.
+eddy_text eddy_reply_sort(const eddy_reply* reply);
+eddy_text eddy_reply_term(const eddy_reply* reply);
+// Of a page: for EDDY_AFTER; "": this is the last page.
+eddy_text eddy_reply_next(const eddy_reply* reply);
+uint64_t eddy_reply_deleted(const eddy_reply* reply);
 // For the write that replaces what this reply has shown, or written. Any bytes.
 eddy_text eddy_reply_context(const eddy_reply* reply);
 // Of a get: names what is stored; "": nothing. Of a write with a version: the next one; after
@@ -240,6 +273,9 @@ eddy_reply* eddy_transaction_commit(eddy_transaction* transaction);
 typedef struct eddy_follower eddy_follower;
 eddy_follower* eddy_follow(eddy_client* client, eddy_text bucket, eddy_text prefix,
                            eddy_text since);
+// The same, with the changes of the keys' rows too.
+eddy_follower* eddy_follow_rows(eddy_client* client, eddy_text bucket, eddy_text prefix,
+                                eddy_text since);
 void eddy_follower_free(eddy_follower* follower);
 // The next event; waits for news up to `wait_ms`, and 30 s at most. An error passes over nothing.
 eddy_reply* eddy_follower_next(eddy_follower* follower, int64_t wait_ms);

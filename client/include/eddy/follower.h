@@ -40,13 +40,14 @@ struct Follow {
   std::string_view bucket;
   std::string_view prefix = {};
   std::string_view since = {};  // a position, or kAllKeysFirst; empty: from the first Next on
+  bool rows = false;            // the changes of rows come too
 };
 
 class Follower {
  public:
   Follower(Client& client, const Follow& what)
-      : follower_(eddy_follow(client.handle(), ToText(what.bucket), ToText(what.prefix),
-                              ToText(what.since))) {}
+      : follower_((what.rows ? eddy_follow_rows : eddy_follow)(
+            client.handle(), ToText(what.bucket), ToText(what.prefix), ToText(what.since))) {}
 
   // Waits so long for news. An error passes over nothing: the next call tries again.
   Change Next(std::chrono::milliseconds wait) {

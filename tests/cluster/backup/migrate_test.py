@@ -301,6 +301,7 @@ class Riak(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         url = urllib.parse.urlsplit(self.path)
         parts = [urllib.parse.unquote(part) for part in url.path.split("/")[1:]]
+        parts = parts[2:] if parts[0] == "types" else parts
         query = dict(urllib.parse.parse_qsl(url.query))
         if url.path == "/buckets" and query["buckets"] == "true":
             return self.answer(200, "application/json", json.dumps({"buckets": list(self.buckets)}).encode())
@@ -366,12 +367,12 @@ class RiakTest(Importing):
                 "brotli": answers(200, "text/plain", b"?", "br"),
                 "truncated": answers(200, "text/plain", gzip.compress(b"apples")[:-3], "gzip"),
                 "too large": answers(200, "text/plain", gzip.compress(bytes(17 << 20)), "gzip")}
-        Riak.buckets = {"left": left, "counters": {"c%d" % i: answers(200, "application/riak_counter", b"E\x01") for i in range(150)},
+        Riak.buckets = {"left": left, "counters": {"c%d" % i: answers(200, "application/riak_hll", b"E\x01") for i in range(150)},
                         "unlistable": {"listed": [b"x"]}, "arrive": arrive}
         ended = self.node.ctl("import", self.serve(), "--json")
         figures = json.loads(ended.stdout)
         self.assertEqual((ended.returncode, figures["stored"], figures["failed"], figures["unsupported_types"]),
-                         (harness.PARTIAL, len(arrive) + 1, len(left) + 150, {"riak_counter": 150}))
+                         (harness.PARTIAL, len(arrive) + 1, len(left) + 150, {"riak_hll": 150}))
         self.assertIn("'unlistable'", figures["left_out"][0])
         for key in left:
             self.assertIn("'%s' in bucket left" % key, ended.stderr.decode())
@@ -392,6 +393,25 @@ class RiakTest(Importing):
         self.assertEqual(self.import_from(url, code=harness.PARTIAL)["stored"], 1)
         shown = json.loads(self.node.ctl("get", "--bucket", "described", "k", "--all", "--json").stdout)["siblings"]
         self.assertEqual({each["content_type"]: each.get("metadata") for each in shown}, {"text/plain": {"owner": "Jürgen"}, "text/css": None})
+
+    def test_counters_sets_maps_and_indexes_arrive(self):
+        def typed(kind, value):
+            shown = json.dumps({"type": kind, "value": value}).encode()
+            return lambda riak, _: riak.answer(200, *(("application/json", shown) if "/datatypes/" in riak.path else (f"application/riak_{kind}", b"?")))
+
+        heads = b"X-Riak-Index-Age_int: 31\r\nX-Riak-Index-Age_int: -2\r\nX-Riak-Index-Other_bin: a, b\r\nOwner: ann"
+        Riak.buckets = {"typed": {
+            "counter": typed("counter", -5), "set": typed("set", ["a", "b"]),
+            "map": typed("map", {"name_register": "Ann", "home_map": {"visits_counter": 2, "on_flag": True}, "tags_set": ["x"]}),
+            "indexed": lambda riak, _: riak.answer(300, "multipart/mixed; boundary=x", b"\r\n--x\r\n%s\r\n\r\nv\r\n--x--\r\n" % heads)}}
+        self.node.ctl("bucket", "create", "typed", "indexes=age_int:ordered")
+        figures = json.loads(self.node.ctl("import", self.serve() + "/maps/typed", "--json").stdout)
+        self.assertEqual((figures["stored"], [said.split(" ", 6)[:6] for said in figures["left_out"]]),
+                         (4, [["1", "terms", "of", "the", "index", "'age_int'"], ["2", "terms", "of", "the", "index", "'other_bin',"]]))
+        self.assertEqual([json.loads(self.node.get(key, "--bucket", "typed")) for key in ("counter", "set", "map")],
+                         [-5, ["a", "b"], {"name": "Ann", "home.visits": "2", "home.on": "true", "tags.x": "true"}])
+        found = json.loads(self.node.ctl("find", "age_int", "%020d" % 31, "--bucket", "typed", "--json").stdout)
+        self.assertEqual((found["key"], found["metadata"]), ("indexed", {"owner": "ann"}))
 
     def test_a_riak_with_siblings(self):
         Riak.buckets = {

@@ -6,6 +6,11 @@
 namespace eddy::tools {
 namespace {
 
+Result<std::vector<Entry::Value>> RiakValuesOf(HttpAnswer answer) {
+  RiakOmissions omitted;
+  return ValuesOf(std::move(answer), &omitted);
+}
+
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
@@ -22,7 +27,7 @@ HttpAnswer Several(std::string body) {
 }
 
 TEST(RiakAnswer, HasSiblingsInTheOrderOfTheirWrites) {
-  const auto values = ValuesOf(Several(kSiblings));
+  const auto values = RiakValuesOf(Several(kSiblings));
   ASSERT_TRUE(values.has_value()) << values.error().text;
   ASSERT_EQ(values->size(), 2U);
   EXPECT_EQ((*values)[0].bytes, "--earlier\r\n");
@@ -32,21 +37,22 @@ TEST(RiakAnswer, HasSiblingsInTheOrderOfTheirWrites) {
 TEST(RiakAnswer, ThatIsCutOffIsAnError) {
   // The last two bytes are only the end of the line.
   for (size_t size = 0; size + 2 < kSiblings.size(); ++size) {
-    EXPECT_FALSE(ValuesOf(Several(kSiblings.substr(0, size)))) << size;
+    EXPECT_FALSE(RiakValuesOf(Several(kSiblings.substr(0, size)))) << size;
   }
 }
 
 TEST(RiakAnswer, OfAnAbsentObjectHasNoValue) {
-  EXPECT_THAT(*ValuesOf({.status = 404, .headers = {{"x-riak-vclock", "a85h"}}, .body = ""}),
+  EXPECT_THAT(*RiakValuesOf({.status = 404, .headers = {{"x-riak-vclock", "a85h"}}, .body = ""}),
               IsEmpty());
   // Without a tombstone the key may be on nodes that are down.
-  EXPECT_EQ(ValuesOf({.status = 404, .headers = {}, .body = ""}).error().code, Code::kUnavailable);
-  EXPECT_EQ(ValuesOf({.status = 503, .headers = {}, .body = "timeout\n"}).error().code,
+  EXPECT_EQ(RiakValuesOf({.status = 404, .headers = {}, .body = ""}).error().code,
+            Code::kUnavailable);
+  EXPECT_EQ(RiakValuesOf({.status = 503, .headers = {}, .body = "timeout\n"}).error().code,
             Code::kUnavailable);
 }
 
 TEST(RiakAnswer, WithADataTypeAmongItsSiblingsIsRefused) {
-  const auto values = ValuesOf(
+  const auto values = RiakValuesOf(
       Several("\r\n--x\r\nContent-Type: text/plain\r\n\r\nplain"
               "\r\n--x\r\nContent-Type: application/riak_counter\r\n\r\nstate\r\n--x--\r\n"));
   EXPECT_THAT(values.error().text, ::testing::HasSubstr("riak_counter"));

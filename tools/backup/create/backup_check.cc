@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "storage/identity.h"
 #include "storage/records/key.h"
@@ -24,7 +25,8 @@ std::string NameOf(const storage::BadRow& row) {
   std::string_view key = row.key;
   if (row.space == storage::Space::kHints && key.size() > 16) key.remove_prefix(16);
   if (const auto named = storage::DecodeKey(key)) {
-    return fmt::format("{}, key {} of bucket {}", space, Quoted(named->key), Quoted(named->bucket));
+    return fmt::format("{}, key {} of bucket {}", space, DescribeKey(named->key),
+                       Quoted(named->bucket));
   }
   return fmt::format("{}, row {}", space, Quoted(row.key));
 }

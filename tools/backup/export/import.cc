@@ -10,11 +10,13 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/limits.h"
 #include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
+#include "server/insight/settings/bucket_indexes.h"
 #include "tools/backup/export/load_commands.h"
 #include "tools/backup/export/shown_values.h"
 #include "tools/backup/restore/record_parts.h"
@@ -79,6 +81,11 @@ bool Import::Ready() const { return window_.HasRoom() && held_ == nullptr && !ga
 Status Import::Settle(Entry* entry) const {
   if (!options_.into.empty()) entry->bucket = options_.into;
   for (const Entry::Value& value : entry->values) {
+    if (value.IsCollection() && IsRowKey(entry->key)) {
+      return eddy::Fail(Code::kInvalidArgument,
+                        fmt::format("a row cannot be a {}: remove its \"sort\"",
+                                    types::NameOf(value.collection.type)));
+    }
     if (value.collection.bytes() > kRecordBytesMax && !IsLoaded(*entry)) {
       return eddy::Fail(Code::kTooLarge,
                         fmt::format("the {} has more than {} bytes: spread it over several keys",
@@ -108,13 +115,37 @@ Status Import::Settle(Entry* entry) const {
 Status Import::SettleMetadata(Entry* entry) {
   const auto has_none = [](const Entry::Value& value) { return value.metadata.empty(); };
   if (std::ranges::all_of(entry->values, has_none)) return {};
-  if (options_.buckets.TextOf(entry->bucket, "metadata") != "true") {
-    if (counts_.without_metadata++ == 0) counts_.bucket_without_metadata = entry->bucket;
-    for (Entry::Value& value : entry->values) value.metadata = {};
+  const BucketSettings& buckets = options_.buckets;
+  const bool keeps_metadata = buckets.TextOf(entry->bucket, "metadata") != "false";
+  const auto indexes = insight::ParseIndexes(buckets.TextOf(entry->bucket, "indexes"))
+                           .value_or(insight::BucketIndexes());
+  const auto now_ms = static_cast<uint64_t>(
+      (options_.now ? options_.now() : WallTime()).time_since_epoch().count());
+  bool drops_metadata = false;
+  for (Entry::Value& value : entry->values) {
+    auto fields = value.metadata.Read();
+    if (!fields) return std::unexpected(fields.error());
+    if (!keeps_metadata) {
+      drops_metadata |= !fields->content_type.empty() || !fields->entries.empty();
+      *fields = {.terms = std::move(fields->terms)};
+    }
+    for (lattice::Metadata::Term term : std::exchange(fields->terms, {})) {
+      const auto index = indexes.find(term.index);
+      // Where the user may not see the properties, the node refuses an unknown index.
+      if (index == indexes.end() && buckets.known()) {
+        ++counts_.without_index[{entry->bucket, term.index}];
+        continue;
+      }
+      term.is_ordered = index != indexes.end() && index->second;
+      fields->terms.insert(std::move(term));
+    }
+    // A node stamps a put, but leaves a record as it is.
+    fields->stamp = {.written_ms = now_ms,
+                     .random = Hash64(value.bytes, Hash64(entry->key, ++stamps_))};
+    value.metadata = lattice::Metadata(*fields);
   }
-  for (const Entry::Value& value : entry->values) {
-    if (Status ok = value.metadata.Check(); !ok) return ok;
-  }
+  if (drops_metadata && counts_.without_metadata++ == 0)
+    counts_.bucket_without_metadata = entry->bucket;
   return {};
 }
 
@@ -179,7 +210,8 @@ bool Import::Holds(const std::vector<Entry::Value>& shown, const Entry& entry) c
     return std::ranges::any_of(shown, [&](const Entry::Value& there) {
       const bool has_times = value.written_at != WallTime{} && !IsLoaded(entry);
       return (!has_times || there.written_at == value.written_at) && there.bytes == value.bytes &&
-             there.metadata == value.metadata && SameElements(there.collection, value.collection) &&
+             there.metadata.WithoutStamp() == value.metadata.WithoutStamp() &&
+             SameElements(there.collection, value.collection) &&
              expires_alike(there.expires_at, value.expires_at);
     });
   };

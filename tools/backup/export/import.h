@@ -57,6 +57,8 @@ struct ImportCounts {
   // Keys whose metadata was dropped because their bucket keeps none, and the first such bucket.
   uint64_t without_metadata = 0;
   std::string bucket_without_metadata = {};
+  // Terms that were dropped because their bucket lacks the index, by bucket and index.
+  std::map<std::pair<std::string, std::string>, uint64_t> without_index = {};
 };
 
 class Import {
@@ -133,6 +135,7 @@ class Import {
   std::unique_ptr<Work> held_;  // waits for an earlier line of its key
   ImportCounts counts_;
   uint64_t failures_in_row_ = 0;
+  uint64_t stamps_ = 0;
   std::optional<uint64_t> first_failed_line_;
 };
 

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/limits.h"
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/nearest.h"
@@ -239,6 +240,10 @@ Result<lattice::Metadata> TakeMetadata(const Parsed& object) {
     }
     entries->get_to(fields.entries);
   }
+  if (const auto index = object.find("index");
+      index != object.end() && !insight::ReadTerms(*index, &fields)) {
+    return Malformed(R"("index" is not an object of terms, such as {"email":"ann@example.org"})");
+  }
   return lattice::Metadata(fields);
 }
 
@@ -253,7 +258,7 @@ Result<Entry::Value> TakeValue(const Parsed& object) {
   auto metadata = TakeMetadata(object);
   if (!metadata) return std::unexpected(metadata.error());
   if (value.IsCollection() && !metadata->empty()) {
-    return Malformed("only a string has a \"content_type\" or \"metadata\": remove them");
+    return Malformed("only a string has \"content_type\", \"metadata\" or \"index\": remove them");
   }
   value.metadata = *std::move(metadata);
   value.expires_at = expires_at->value_or(lattice::Sibling::kNever);
@@ -272,11 +277,13 @@ Status CheckMembers(const Parsed& object, std::span<const std::string> known) {
   return {};
 }
 
-const std::array<std::string, 12> kEntryMembers = {
-    "bucket",       "bucket_base64", "key",           "key_base64",   "type",     "value",
-    "value_base64", "expires_at_ms", "written_at_ms", "content_type", "metadata", "siblings"};
-const std::array<std::string, 7> kSiblingMembers = {
-    "type", "value", "value_base64", "expires_at_ms", "written_at_ms", "content_type", "metadata"};
+const std::array<std::string, 15> kEntryMembers = {
+    "bucket",   "bucket_base64", "key",           "key_base64",    "type",
+    "value",    "value_base64",  "expires_at_ms", "written_at_ms", "content_type",
+    "metadata", "siblings",      "sort",          "sort_base64",   "index"};
+const std::array<std::string, 8> kSiblingMembers = {
+    "type",          "value",        "value_base64", "expires_at_ms",
+    "written_at_ms", "content_type", "metadata",     "index"};
 
 Json ValueMembers(const Entry::Value& value, Json object) {
   if (value.IsCollection()) {
@@ -333,8 +340,11 @@ Result<ListedKey> TakeKey(const Parsed& object, std::string_view bucket_default)
   auto key = TakeBytes(object, "key");
   if (!key) return std::unexpected(key.error());
   if (!*key) return Malformed("no \"key\" (or \"key_base64\")");
+  const auto sort = TakeBytes(object, "sort");
+  auto name = sort ? NameOfRow(**key, *sort) : std::unexpected(sort.error());
+  if (!name) return std::unexpected(name.error());
   ListedKey listed{.bucket = bucket->value_or(std::string(bucket_default)),
-                   .key = std::move(**key)};
+                   .key = *std::move(name)};
   if (const Status fits = CheckKey(listed.bucket, listed.key); !fits) {
     return std::unexpected(fits.error());
   }
@@ -365,7 +375,8 @@ Result<Entry> ParseJsonLine(std::string_view line, std::string_view bucket_defau
   }
   if (object->contains("value") || object->contains("value_base64") || object->contains("type") ||
       object->contains("expires_at_ms") || object->contains("written_at_ms") ||
-      object->contains("content_type") || object->contains("metadata")) {
+      object->contains("content_type") || object->contains("metadata") ||
+      object->contains("index")) {
     return Malformed("both \"siblings\" and a value of its own: keep one");
   }
   if (!siblings->is_array() || siblings->empty() || siblings->size() > kSiblingsMax) {
@@ -397,7 +408,7 @@ uint64_t Entry::bytes() const {
 std::string FormatJsonLine(const Entry& entry) {
   Json object;
   SetBytes("bucket", entry.bucket, &object);
-  SetBytes("key", entry.key, &object);
+  SetKeyName(entry.key, &object);
   if (entry.values.size() == 1) return ToText(ValueMembers(entry.values.front(), object));
   Json siblings = Json::array();
   for (const Entry::Value& value : entry.values) siblings.push_back(ValueMembers(value, {}));
@@ -411,6 +422,12 @@ void SetBytes(std::string_view name, std::string_view bytes, Json* object) {
   } else {
     (*object)[std::string(name) + "_base64"] = EncodeBase64(bytes, Base64::kStandard);
   }
+}
+
+void SetKeyName(std::string_view name, Json* object) {
+  const auto row = RowKey::Parse(name);
+  SetBytes("key", row ? row->owner : name, object);
+  if (row) SetBytes("sort", row->sort, object);
 }
 
 std::string ToText(const Json& json) {

@@ -19,7 +19,8 @@
 //   "type":"zset","value":[["ann",5],["bob","inf"]]
 //   "type":"set", "type":"list": "value":["apples",{"base64":"/w=="}]
 //
-// A string may have "content_type":"text/html" and "metadata":{"owner":"ann"}.
+// A string may have "content_type":"text/html", "metadata":{"owner":"ann"} and the terms of
+// its indexes, "index":{"email":["ann@example.org"]}. A row has "sort" or "sort_base64".
 //
 // A reader takes objects as well, {"apples":"2"} and {"ann":5}. Other members are refused, so that
 // a misspelt one is not lost in silence. docs/reference/disk-formats.md has the versions. Pure
@@ -57,7 +58,7 @@ struct Entry {
   };
 
   std::string bucket;
-  std::string key;
+  std::string key;            // or the name of a row (base/rows/row_key.h)
   std::vector<Value> values;  // one, or the siblings
 
   uint64_t bytes() const;
@@ -80,6 +81,8 @@ std::string FormatJsonLine(const Entry& entry);
 
 // Sets object["name"], or object["name_base64"] where the bytes are not UTF-8.
 void SetBytes(std::string_view name, std::string_view bytes, nlohmann::ordered_json* object);
+// Sets "key", and for the name of a row also "sort".
+void SetKeyName(std::string_view name, nlohmann::ordered_json* object);
 std::string ToText(const nlohmann::ordered_json& json);
 
 }  // namespace eddy::tools

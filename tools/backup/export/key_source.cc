@@ -34,10 +34,13 @@ void KeysOfFile::Wait() {
 }
 
 KeysOfCluster::KeysOfCluster(const GlobalOptions& global,
-                             const std::vector<wire::MemberStatus>& members, std::string bucket)
+                             const std::vector<wire::MemberStatus>& members, std::string bucket,
+                             With with)
     : global_(global),
-      bucket_(std::move(bucket)),
-      walk_({.bucket = bucket_}, KeyWalk::Members{members.size()}) {
+      wanted_{.bucket = std::move(bucket),
+              .with_rows = with != With::kNothing,
+              .with_entries = with == With::kRowsAndEntries},
+      walk_(wanted_, KeyWalk::Members{members.size()}) {
   for (const wire::MemberStatus& member : members) {
     listers_.push_back(
         {.name = member.name, .address = client::AddressOf(member), .connection = nullptr});
@@ -59,10 +62,10 @@ Result<KeySource::State> KeysOfCluster::Next(ListedKey* key) {
 
 LivePass KeysOfCluster::ReadLive(client::Client* client, const LiveChoice& choice,
                                  const Live& live) {
-  KeyWalk walk({.bucket = bucket_,
-                .filter = [&](std::string_view key) { return key.starts_with(choice.prefix); },
-                .read = KeyWalk::Read::kSiblings},
-               KeyWalk::Members{listers_.size()});
+  KeyWalk::Options options = wanted_;
+  options.prefix = choice.prefix;
+  options.read = KeyWalk::Read::kSiblings;
+  KeyWalk walk(std::move(options), KeyWalk::Members{listers_.size()});
   LivePass pass;
   while (!walk.done() && !refusal_ && !Interrupted() && !(choice.enough && choice.enough())) {
     if (const auto page = walk.NextMemberPage()) {

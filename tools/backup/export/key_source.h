@@ -63,8 +63,11 @@ struct LivePass {
 // the end, is left out and named: its keys are also on their other replicas.
 class KeysOfCluster final : public KeySource {
  public:
+  // What is listed beside the keys (base/rows/row_key.h).
+  enum class With : uint8_t { kNothing, kRows, kRowsAndEntries };
+
   KeysOfCluster(const GlobalOptions& global, const std::vector<wire::MemberStatus>& members,
-                std::string bucket);
+                std::string bucket, With with = With::kRows);
 
   // Deleted and expired keys too. Blocks while a page is fetched; never kWaiting.
   Result<State> Next(ListedKey* key) override;
@@ -89,7 +92,7 @@ class KeysOfCluster final : public KeySource {
   [[nodiscard]] Result<wire::KeyListReply> Ask(Lister* lister, wire::KeyListRequest request);
 
   const GlobalOptions& global_;
-  const std::string bucket_;
+  const insight::KeyWalk::Options wanted_;
   std::vector<Lister> listers_;
   insight::KeyWalk walk_;                        // of Next
   std::vector<insight::KeyWalk::Found> listed_;  // not handed on yet, in reverse order

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "server/insight/verdict/health.h"
 #include "tools/backup/export/export.h"
@@ -87,8 +88,8 @@ ExportEnd RunExport(const ExportRun& run, const Output& output, client::Client* 
       [&](const Entry& entry) { output.Line(FormatJsonLine(entry)); },
       [&](const ListedKey& key, const Error& error) {
         progress->Hide();
-        output.Aside(fmt::format("{} in bucket {}: {}: {}", Quoted(key.key), Quoted(key.bucket),
-                                 CodeName(error.code), error.text));
+        output.Aside(fmt::format("{} in bucket {}: {}: {}", DescribeKey(key.key),
+                                 Quoted(key.bucket), CodeName(error.code), error.text));
       });
   ExportEnd end;
   bool more = true;
@@ -103,7 +104,7 @@ ExportEnd RunExport(const ExportRun& run, const Output& output, client::Client* 
       starved = more && *state == KeySource::State::kWaiting;
       if (!more || starved) continue;
       end.has_listed_key = true;
-      if (key.key.starts_with(run.prefix)) keys.Take(std::move(key));
+      if (OwnerOfKey(key.key).starts_with(run.prefix)) keys.Take(std::move(key));
     }
     if (keys.HasLargeKey()) {
       keys.ReadLargeKey([client](wire::ClientRequest request) {

@@ -24,6 +24,7 @@
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "tools/migrate/columns/column_source.h"
 #include "tools/migrate/rdb_source.h"
 #include "tools/migrate/redis_source.h"
 #include "tools/migrate/riak_source.h"
@@ -47,6 +48,7 @@ struct ImportRun {
   bool direct = false;
   bool standalone = false;
   tls::Files source_tls;
+  ColumnOptions columns;
   ImportOptions options;
   Verb verb;
 };
@@ -279,6 +281,12 @@ class ImportCommand {
           FormatCount(end.counts.without_metadata),
           ShellQuoted(end.counts.bucket_without_metadata)));
     }
+    for (const auto& [name, count] : end.counts.without_index) {
+      end.left_out.push_back(
+          fmt::format("{} terms of the index {}, which bucket {} lacks. Add it to the property "
+                      "indexes with 'eddyctl bucket set', and import again",
+                      FormatCount(count), Quoted(name.second), Quoted(name.first)));
+    }
     DeleteOthers(&end);
 
     ExitCode exit_code = ExitCode::kOk;
@@ -294,6 +302,7 @@ class ImportCommand {
 
  private:
   bool is_server() const { return !SchemeOf(run_.file).empty(); }
+  bool has_columns() const { return !run_.columns.key.empty(); }
   bool shows_progress() const {
     return output_.err_is_terminal() && !output_.quiet() && !output_.json();
   }
@@ -309,7 +318,15 @@ class ImportCommand {
       return Fail(Code::kInvalidArgument,
                   "--source-ca and --source-cert work only with rediss://, which uses TLS");
     }
+    if (is_server() && has_columns()) {
+      return Fail(Code::kInvalidArgument, "--key-columns works only with a file");
+    }
     if (is_server()) return CheckKeysOptions(run_);
+    if (has_columns()) return OpenColumns();
+    if (LowerCase(run_.file).ends_with(".csv")) {
+      return Fail(Code::kInvalidArgument,
+                  "a CSV file needs --key-columns, and --sort-columns if a key has several rows");
+    }
     // Of standard input nothing is read yet: it may take a while until something comes.
     if (run_.file != "-") {
       auto file = OpenSourceFile(run_.file, nullptr);
@@ -329,6 +346,19 @@ class ImportCommand {
     const int reads = from_.lines ? from_.lines->fd() : STDIN_FILENO;
     if (const Status apart = CheckErrorsFile(run_, reads); !apart) return apart;
     return CheckBucket(run_);
+  }
+
+  Status OpenColumns() {
+    run_.columns.bucket = run_.options.bucket_default;
+    run_.columns.is_csv |= LowerCase(run_.file).ends_with(".csv");
+    auto source = ColumnSource::Open(run_.file, run_.columns,
+                                     [this](int fd, short events, Duration patience) {
+                                       return WaitBeside(client_.get())(fd, events, patience);
+                                     });
+    if (!source) return std::unexpected(source.error());
+    const int reads = (*source)->fd();
+    from_.keys = *std::move(source);
+    return CheckErrorsFile(run_, reads);
   }
 
   Status ReachCluster() {
@@ -352,7 +382,7 @@ class ImportCommand {
   }
 
   Status OpenKeys() {
-    if (from_.lines) return {};
+    if (from_.lines || from_.keys) return {};
     const Wait wait = WaitBeside(client_.get());
     Progress checking(is_server() ? "keys listed" : "MB checked", shows_progress());
     SourceOptions options{.wait = wait,
@@ -380,7 +410,7 @@ class ImportCommand {
   // The two Redis ports each have a database 0, and keys in the wrong one would seem to be lost.
   Status NameDatabaseZero() const {
     const bool has_databases =
-        from_.keys && SchemeOf(run_.file) != "riak" && run_.options.into.empty();
+        from_.keys && !has_columns() && SchemeOf(run_.file) != "riak" && run_.options.into.empty();
     if (!has_databases && run_.standalone) {
       return Fail(Code::kInvalidArgument,
                   "--standalone works only with an RDB file or redis://, and without --into; to "
@@ -473,7 +503,8 @@ void AddImportCommand(Verb app) {
   const auto run = std::make_shared<ImportRun>(ImportRun{.verb = verb});
   verb.Take("FILE", &run->file,
             "JSON Lines with one {\"bucket\",\"key\",\"value\"} per line, plus \"type\" for a "
-            "hash, set, zset or list; a Redis RDB file; - for standard input; "
+            "hash, set, zset or list; CSV or JSON with --key-columns; a Redis RDB file; - for "
+            "standard input; "
             "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] for a server or a whole Redis Cluster, "
             "rediss:// with TLS; or riak://HOST[:PORT][/BUCKET]")
       .Required();
@@ -481,6 +512,22 @@ void AddImportCommand(Verb app) {
   verb.Take("--into", &run->options.into,
             "Store all keys in this bucket, whichever bucket they name")
       .Value("NAME");
+  const Option key_columns = verb.Take("--key-columns", &run->columns.key,
+                                       "The file has a table's rows, as Cassandra dumps them, and "
+                                       "these columns make the key")
+                                 .List()
+                                 .Value("NAMES");
+  verb.Take("--sort-columns", &run->columns.sort,
+            "These columns make the sort key; add :int, :time or :timeuuid to one that is no text")
+      .List()
+      .Value("NAMES")
+      .Needs(key_columns);
+  verb.Flag("--csv", &run->columns.is_csv,
+            "The rows are CSV with a header, and not JSON objects [if FILE ends in .csv]")
+      .Needs(key_columns);
+  verb.Flag("--no-escapes", &run->columns.has_no_escapes,
+            "A backslash in the CSV is an ordinary character, and no escape as cqlsh writes it")
+      .Needs(key_columns);
   verb.Flag("--standalone", &run->standalone,
             "Store Redis database 0 for the standalone port (bucket redis:0), not for port 7379 "
             "(bucket redis)");

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/interrupt.h"
@@ -77,7 +78,7 @@ void FailureReport::Add(const LineReader::Line& line, const Error& error) {
   std::string name = fmt::format("line {}", line.number);
   if (!of_lines_) {
     const auto key = ParseKeyLine(line.text, "");
-    name = key ? fmt::format("{} in bucket {}", Quoted(key->key), key->bucket)
+    name = key ? fmt::format("{} in bucket {}", DescribeKey(key->key), key->bucket)
                : fmt::format("key {}", line.number);
   }
   account_.Add(KeyOutcome::kFailed, [&] { return name; });

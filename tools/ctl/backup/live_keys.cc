@@ -38,9 +38,10 @@ Status LiveKeys::List(const std::string& bucket, std::optional<uint8_t> r, const
   if (IsOrderedBucket(bucket)) return ListItems(bucket, take);
   const auto layout = client::LayoutOf(status_);
   if (!layout) return std::unexpected(layout.error());
-  insight::KeyWalk walk({.bucket = bucket}, insight::KeyWalk::Partitions{
-                                                .bits = layout->partition_bits(),
-                                                .range = insight::CursorRange::OfBucket(bucket)});
+  insight::KeyWalk walk(
+      {.bucket = bucket, .with_rows = true},
+      insight::KeyWalk::Partitions{.bits = layout->partition_bits(),
+                                   .range = insight::CursorRange::OfBucket(bucket)});
   while (!walk.done()) {
     std::vector<wire::ClientRequest> requests = walk.Next();
     std::vector<wire::ClientReply> pages(requests.size());

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "ring/token.h"
@@ -247,7 +248,7 @@ void RestorePass::ShowFailed(const std::string& key, const Error& error) {
 std::string RestorePass::NameOf(const std::string& key) const {
   const auto named = storage::DecodeKey(key);
   if (!IsOrderedBucket(named->bucket)) {
-    return fmt::format("{} in bucket {}", Quoted(named->key), Quoted(TargetOf(named->bucket)));
+    return fmt::format("{} in bucket {}", DescribeKey(named->key), Quoted(TargetOf(named->bucket)));
   }
   const insight::HiddenNames names(plan_.tables().tables());
   return fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),

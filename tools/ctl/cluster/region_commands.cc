@@ -28,6 +28,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/each_member.h"
+#include "tools/ctl/rows/index_marks.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -270,7 +271,14 @@ ExitCode RemoveRegion(const GlobalOptions& global, const RegionOptions& options)
   change.note = SayMissingWrites(*lost, "may be lost");
   if (options.plan && !change.note.empty()) output.Note(change.note);
   if (options.without_vote) change.note += " " + WarnOfNoVote("the nodes of " + options.region);
-  return ChangeAtOnce(global, change);
+  const ExitCode removed = ChangeAtOnce(global, change);
+  if (removed != ExitCode::kOk || options.plan) return removed;
+  // A value may have arrived from there without its entries.
+  const Status marked =
+      MarkIndexes(global, [](const std::string&) { return true; }, "a region was lost");
+  if (!marked)
+    output.Aside("Run 'eddyctl index repair' for each bucket with indexes: " + marked.error().text);
+  return removed;
 }
 
 // Why the region cannot be promoted; empty: it can.

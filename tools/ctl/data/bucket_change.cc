@@ -27,6 +27,7 @@
 #include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/log_removal.h"
 #include "tools/ctl/each_member.h"
+#include "tools/ctl/rows/index_marks.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
 
@@ -236,6 +237,18 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   if (!version) return output.Fail(version.error());
   for (const std::string& note : notes) output.Aside(note);
   for (const std::string& note : later_losses) output.Note(note);
+  // A new index has no terms yet, but the values of one that is changed or removed have.
+  const auto indexes =
+      insight::ParseIndexes(wanted.value("indexes", "")).value_or(insight::BucketIndexes());
+  if (!std::ranges::includes(indexes, IndexesByBucket(settings)[options.bucket])) {
+    if (Status marked = MarkIndexesOf(global, options.bucket, "an index was changed or removed");
+        !marked) {
+      return output.Fail(marked.error(), ExitCode::kPartial);
+    }
+    output.Aside(fmt::format(
+        "Now run 'eddyctl index repair --bucket {}', which brings the index entries up to date.",
+        ShellQuoted(options.bucket)));
+  }
   const std::string unnamed =
       options.all ? "all buckets, databases and tables" : "all other buckets";
   const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;

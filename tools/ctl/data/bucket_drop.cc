@@ -120,7 +120,7 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
     const auto status = AskStatus(global);
     if (!status) return unfinished(status.error());
     const std::vector<wire::MemberStatus> members = CurrentMembers(*status);
-    KeysOfCluster listed(global, members, bucket);
+    KeysOfCluster listed(global, members, bucket, KeysOfCluster::With::kRowsAndEntries);
     const LiveChoice paced{
         .before_page = [&](size_t member) { WaitForDropPage(global, members[member], bucket); }};
     pass =
@@ -129,10 +129,10 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
                              .key = key.key,
                              .deadline = global.timeout,
                              .action = wire::DeleteAction{.context = std::move(found.context)}},
-                            [&](wire::ClientReply done) {
+                            [&, is_entry = IsIndexEntry(key.key)](wire::ClientReply done) {
                               if (done.error) {
                                 failed = std::move(done.error);
-                              } else {
+                              } else if (!is_entry) {
                                 progress.Update(0, std::nullopt, ++keys);
                               }
                             });

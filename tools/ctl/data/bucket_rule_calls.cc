@@ -1,6 +1,7 @@
 #include "tools/ctl/data/bucket_rule_calls.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -40,13 +41,37 @@ std::optional<insight::BucketRules> AskBucketRules(const GlobalOptions& global,
   return std::nullopt;
 }
 
-std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& global) {
+namespace {
+
+void RequireMajorities(insight::BucketClass* buckets) {
+  buckets->sloppy = false;
+  for (insight::ReplicaGroup& group : buckets->groups | std::views::join) {
+    for (size_t replicas = 1; replicas <= group.quorums.size(); ++replicas) {
+      group.quorums[replicas - 1] = {.r = replicas / 2 + 1, .w = replicas / 2 + 1};
+    }
+  }
+}
+
+std::vector<insight::BucketVerdict> AskVerdicts(const GlobalOptions& global, bool of_tables) {
   const auto first = AskStatus(global);
   if (!first) return {};
   const std::vector<insight::NodeView> views = AskMemberViews(global, *first);
-  const auto rules = AskBucketRules(global, *first, views);
+  auto rules = AskBucketRules(global, *first, views);
   if (!rules) return {};
+  for (insight::BucketClass& buckets : rules->classes) {
+    if (of_tables && !buckets.linearizable) RequireMajorities(&buckets);
+  }
   return insight::JudgeBuckets(*rules, insight::AsMembersSeeThem(views));
+}
+
+}  // namespace
+
+std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& global) {
+  return AskVerdicts(global, /*of_tables=*/false);
+}
+
+std::vector<insight::BucketVerdict> AskTableVerdicts(const GlobalOptions& global) {
+  return AskVerdicts(global, /*of_tables=*/true);
 }
 
 }  // namespace eddy::tools

@@ -16,12 +16,14 @@
 #include <nlohmann/json.hpp>
 
 #include "base/limits.h"
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/words.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
 #include "server/insight/keys/collection_json.h"
+#include "server/insight/keys/key_command.h"
 #include "server/insight/keys/key_version.h"
 #include "server/insight/keys/metadata_json.h"
 #include "server/insight/keys/vector_clocks.h"
@@ -47,10 +49,25 @@ using Json = nlohmann::ordered_json;
 struct KeyOptions {
   std::string bucket = "default";
   std::string key;
+  std::optional<std::string> sort;
   wire::QuorumOptions quorum;
   bool strict = false;
   bool show_context = false;
+
+  std::string name;  // of the key or its row; set by WithName
 };
+
+// The command that runs `run` once the key's name is known.
+template <class Options>
+Command WithName(std::shared_ptr<Options> options,
+                 ExitCode (*run)(const GlobalOptions&, const Options&)) {
+  return [=](const GlobalOptions& global) {
+    auto name = NameOfRow(options->key, options->sort);
+    if (!name) return global.output.Fail(name.error());
+    options->name = *std::move(name);
+    return run(global, *options);
+  };
+}
 
 struct WriteOptions : KeyOptions {
   std::string context;  // text
@@ -64,6 +81,11 @@ struct PutOptions : WriteOptions {
   std::optional<std::chrono::milliseconds> ttl;
   std::string content_type;
   std::vector<std::string> metadata;  // NAME=VALUE
+  std::vector<std::string> terms;     // NAME=TERM
+};
+
+struct CommandOptions : KeyOptions {
+  std::vector<std::string> words;
 };
 
 struct GetOptions : KeyOptions {
@@ -79,13 +101,14 @@ void AddKeyOptions(Verb verb, KeyOptions* options) {
   verb.Take("--bucket", &options->bucket,
             "The bucket [default]; the keys of Redis clients are in bucket redis")
       .Value("NAME");
+  verb.Take("--sort", &options->sort, "Use the key's row with this sort key").Value("KEY");
   verb.Flag("--strict", &options->strict,
             "Count only the key's primary replicas, and no fallback nodes");
-  verb.Flag("--show-context", &options->show_context,
-            "Print the causal context, for a later --context");
 }
 
 void AddReadOptions(Verb verb, KeyOptions* options) {
+  verb.Flag("--show-context", &options->show_context,
+            "Print the causal context, for a later --context");
   AddQuorumOption(verb, "-r", "Replicas that must answer a read [the bucket's setting]",
                   &options->quorum.r);
   AddQuorumOption(verb, "--pr", "How many of them must be primary replicas [the bucket's setting]",
@@ -121,7 +144,7 @@ void AddWriteOptions(Verb verb, WriteOptions* options, const std::string& blind)
 wire::ClientRequest RequestOf(const GlobalOptions& global, const KeyOptions& options) {
   wire::ClientRequest request;
   request.bucket = options.bucket;
-  request.key = options.key;
+  request.key = options.name;
   request.quorum = options.quorum;
   if (options.strict) request.quorum.sloppy = false;
   request.deadline = global.timeout;
@@ -130,7 +153,7 @@ wire::ClientRequest RequestOf(const GlobalOptions& global, const KeyOptions& opt
 
 void SetKey(const KeyOptions& options, Json* object) {
   SetBytes("bucket", options.bucket, object);
-  SetBytes("key", options.key, object);
+  SetKeyName(options.name, object);
 }
 
 void SetReply(const wire::ClientReply& reply, Json* object) {
@@ -218,6 +241,14 @@ Result<lattice::Metadata> MetadataToPut(const PutOptions& options) {
                   fmt::format("--meta {}: expected NAME=VALUE", Quoted(entry)));
     }
     fields.entries[entry.substr(0, equals)] = entry.substr(equals + 1);
+  }
+  for (const std::string& term : options.terms) {
+    const size_t mark = term.find_first_of("=:");
+    if (mark == std::string::npos) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("--index {}: expected NAME=TERM", Quoted(term)));
+    }
+    fields.terms.insert({.index = term.substr(0, mark), .term = term.substr(mark + 1)});
   }
   lattice::Metadata metadata(fields);
   if (const Status ok = metadata.Check(); !ok) return std::unexpected(ok.error());
@@ -409,13 +440,13 @@ std::optional<ReadableClock> ReadableClockOf(const GlobalOptions& global, const 
     return std::nullopt;
   }
   const Json key = {{"bucket_base64", EncodeBase64(options.bucket, Base64::kStandard)},
-                    {"key_base64", EncodeBase64(options.key, Base64::kStandard)}};
+                    {"key_base64", EncodeBase64(options.name, Base64::kStandard)}};
   Result<Json> explained = std::unexpected(kUnreadable);
   for (const auto& node : AddressesOf(global).value_or(std::vector<client::Address>())) {
     explained = AskJson(global, node, "key.explain", key);
     if (explained || IsRefusal(explained)) break;
   }
-  const auto context = wire::DecodeContextToken(reply.context, options.bucket, options.key);
+  const auto context = wire::DecodeContextToken(reply.context, options.bucket, options.name);
   if (!explained || !explained->contains("writers") || !context) {
     output.Note("the writers' names are not available: " +
                 (explained ? "the node runs an older version" : explained.error().text));
@@ -481,6 +512,9 @@ void ShowSiblings(const Output& output, const wire::ClientReply& reply,
     for (const auto& [name, value] : fields.entries) {
       output.Line(fmt::format("meta {}={}", name, Quoted(value)));
     }
+    for (const auto& term : fields.terms) {
+      output.Line(fmt::format("index {}={}", term.index, Quoted(term.term)));
+    }
     // It is how such a value is fetched.
     if (readable && sibling.left_out_bytes) output.Line("--dot " + lattice::DotToText(sibling.dot));
     if (collection) {
@@ -495,7 +529,7 @@ void ShowSiblings(const Output& output, const wire::ClientReply& reply,
 std::vector<std::string> SuggestBucket(const GlobalOptions& global, const GetOptions& options) {
   const Output& output = global.output;
   const bool may_be_lost = output.err_is_terminal() || options.bucket == KeyOptions().bucket;
-  if (!may_be_lost || output.json() || output.quiet() || options.dot) return {};
+  if (!may_be_lost || output.json() || output.quiet() || options.dot || options.sort) return {};
   std::vector<std::string> lines;
   for (const std::string& bucket : OtherBucketsWith(global, options.bucket, options.key)) {
     lines.push_back(fmt::format(
@@ -537,7 +571,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
         ExitCode::kNotFound, "not-found",
         fmt::format(
             "{} is stored under {} in bucket {}{}", options.dot ? "no such sibling" : "nothing",
-            Quoted(options.key), Quoted(options.bucket),
+            DescribeKey(options.name), Quoted(options.bucket),
             options.dot ? ": it may have been replaced; list the current ones with --all" : ""),
         SuggestBucket(global, options));
   }
@@ -546,8 +580,8 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
   if (!options.all) wire::DropEqualSiblings(&reply.siblings);
   if (reply.siblings.size() > 1 && !options.all) {
     return output.Fail(ExitCode::kSiblings, "siblings",
-                       fmt::format("{} has {} siblings, written concurrently", Quoted(options.key),
-                                   reply.siblings.size()),
+                       fmt::format("{} has {} siblings, written concurrently",
+                                   DescribeKey(options.name), reply.siblings.size()),
                        {"See them with --all (--no-values: only their sizes); resolve them with a "
                         "put, which replaces them all"});
   }
@@ -566,6 +600,26 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
   return ExitCode::kOk;
 }
 
+ExitCode RunKeyCommand(const GlobalOptions& global, const CommandOptions& options) {
+  const Output& output = global.output;
+  wire::ClientRequest request = RequestOf(global, options);
+  if (Status ok = insight::SetCommand(options.words, &request); !ok) return output.Fail(ok.error());
+  auto client = OpenClient(global, Routing::kGivenNodes);
+  if (!client) return output.Fail(client.error());
+  const wire::ClientReply reply = (*client)->Execute(std::move(request), /*once=*/true);
+  const auto said = reply.error ? std::unexpected(*reply.error) : insight::AnswerOfCommand(reply);
+  if (!said) return output.Fail(said.error());
+  if (output.json()) {
+    output.Json(*said);
+  } else if (reply.is_blind) {
+    output.Note("done on fallback nodes: no primary replica answered, so the result is not known");
+  } else {
+    const Json& answer = said->at("answer");
+    output.Line(answer.is_string() ? answer.get<std::string>() : ToText(answer));
+  }
+  return ExitCode::kOk;
+}
+
 }  // namespace
 
 void AddKeyCommands(Verb app) {
@@ -581,13 +635,15 @@ void AddKeyCommands(Verb app) {
       put, "--ttl",
       "Let the value expire after this long, such as 90s or 7d; an earlier expiry is not kept",
       [put_options](std::chrono::milliseconds ttl) { put_options->ttl = ttl; });
-  put.Take("--content-type", &put_options->content_type,
-           "Store this Content-Type with the value, in a bucket with metadata=true")
+  put.Take("--content-type", &put_options->content_type, "Store this Content-Type with the value")
       .Value("TYPE");
   put.Take("--meta", &put_options->metadata,
            "Likewise for the header X-Eddy-Meta-NAME; may be repeated")
       .Value("NAME=VALUE");
-  put.Does([put_options](const GlobalOptions& global) { return Put(global, *put_options); });
+  put.Take("--index", &put_options->terms,
+           "Let 'eddyctl find' find the value by this term; may be repeated")
+      .Value("NAME=TERM");
+  put.Does(WithName(put_options, Put));
 
   const Verb get = app.Add("get", "Print the value under a key; a hash, a set or a list as JSON");
   const auto get_options = std::make_shared<GetOptions>();
@@ -610,7 +666,7 @@ void AddKeyCommands(Verb app) {
   get.Read("--dot", read_dot, "Show only this sibling, with a context that replaces only it")
       .Value("DOT")
       .Excludes(all);
-  get.Does([get_options](const GlobalOptions& global) { return Get(global, *get_options); });
+  get.Does(WithName(get_options, Get));
 
   const Verb del = app.Add("del", "Delete what is stored under a key");
   del.Alias("delete");
@@ -618,7 +674,19 @@ void AddKeyCommands(Verb app) {
   AddKeyOptions(del, del_options.get());
   AddWriteOptions(del, del_options.get(),
                   "Delete without reading first: removes all that max(r, w) replicas hold");
-  del.Does([del_options](const GlobalOptions& global) { return Delete(global, *del_options); });
+  del.Does(WithName(del_options, Delete));
+
+  const Verb command =
+      app.Add("command", "Change or read a counter, set or map, with a Redis command");
+  const auto command_options = std::make_shared<CommandOptions>();
+  AddKeyOptions(command, command_options.get());
+  command
+      .Take("WORDS", &command_options->words,
+            "The command without its key, such as HINCRBY logins 1")
+      .Required();
+  AddQuorumOption(command, "-w", "Replicas that must store a change [the bucket's setting]",
+                  &command_options->quorum.w);
+  command.Does(WithName(command_options, RunKeyCommand));
 }
 
 }  // namespace eddy::tools

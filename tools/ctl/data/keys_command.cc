@@ -49,7 +49,7 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
   if (const auto checked = CheckForLostKeys(global, *status, only_bucket); !checked) {
     return output.Fail(checked.error());
   }
-  KeysOfCluster keys(global, CurrentMembers(*status), only_bucket);
+  KeysOfCluster keys(global, CurrentMembers(*status), only_bucket, KeysOfCluster::With::kNothing);
   uint64_t shown = 0;
   const auto enough = [&] { return options.count > 0 && shown >= options.count; };
   const LivePass pass = keys.ReadLive(client->get(), {.prefix = options.prefix, .enough = enough},

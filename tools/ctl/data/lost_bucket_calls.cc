@@ -6,6 +6,7 @@
 
 #include "base/ordered_bucket.h"
 #include "tools/ctl/cluster/settings_calls.h"
+#include "tools/ctl/rows/index_marks.h"
 #include "tools/json_input.h"
 #include "tools/tables/table_settings.h"
 
@@ -62,6 +63,10 @@ Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>
     return before.Contains(parent) && !before.Of(parent).is_whole() && !lost->Contains(parent);
   });
   if (!renewed) return renewed;
+  const auto is_reopened = [&](const std::string& bucket) {
+    return before.Contains(bucket) && !lost->Contains(bucket);
+  };
+  if (Status marked = MarkIndexes(global, is_reopened, "it has lost data"); !marked) return marked;
   const auto version = ChangeSetting(global, name, seen, lost->ToJson());
   if (!version) return std::unexpected(version.error());
   return WaitForSettings(global, *version);

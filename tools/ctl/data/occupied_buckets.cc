@@ -119,7 +119,7 @@ class StoredValues {
 Result<bool> WasNeverWritten(const GlobalOptions& global, const std::string& bucket) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  KeysOfCluster keys(global, CurrentMembers(*status), bucket);
+  KeysOfCluster keys(global, CurrentMembers(*status), bucket, KeysOfCluster::With::kRowsAndEntries);
   ListedKey key;
   const auto found = keys.Next(&key);
   if (!found) return std::unexpected(found.error());

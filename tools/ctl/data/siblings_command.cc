@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/table.h"
@@ -122,13 +123,15 @@ ExitCode ShowTop(const GlobalOptions& global, const SiblingsOptions& options) {
       std::vector<std::vector<std::string>> rows = {{"siblings", "bytes", "bucket", "key"}};
       for (const auto& [name, crowd] : top) {
         rows.push_back({FormatCount(crowd.siblings), FormatBytes(crowd.bytes), Quoted(name.first),
-                        Quoted(name.second)});
+                        DescribeKey(name.second)});
       }
       for (const std::string& line : FormatTable(rows)) output.Line(line);
       const auto& [bucket, key] = top.front().first;
+      const auto row = RowKey::Parse(key);
       output.Advice(
-          fmt::format("To see the siblings of the first key: eddyctl get --all --bucket {} -- {}",
-                      ShellQuoted(bucket), ShellQuoted(key)));
+          fmt::format("To see the siblings of the first key: eddyctl get --all --bucket {}{} -- {}",
+                      ShellQuoted(bucket), row ? " --sort=" + ShellQuoted(row->sort) : "",
+                      ShellQuoted(OwnerOfKey(key))));
       output.Line("A put or del replaces all siblings.");
     }
     for (const std::string& line : failed) output.Line(line);

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/text.h"
 #include "client/follower.h"
 #include "server/insight/keys/collection_json.h"
@@ -35,6 +36,7 @@ struct WatchOptions {
   std::string prefix;
   std::string since;
   bool all = false;
+  bool rows = false;
 };
 
 class Watch {
@@ -71,7 +73,7 @@ class Watch {
     const auto values = ShownValues(reply, reply.ReadTimeOr(NodeClock().Now()));
     Json object;
     SetBytes("bucket", options_.bucket, &object);
-    SetBytes("key", key, &object);
+    SetKeyName(key, &object);
     Json siblings = Json::array();
     std::string shown;
     for (const Entry::Value& value : values ? *values : std::vector<Entry::Value>()) {
@@ -94,7 +96,7 @@ class Watch {
     if (output_.json()) {
       held_ = std::move(object);
     } else {
-      output_.Line(fmt::format("{}  {}", Quoted(key), shown.empty() ? "deleted" : shown));
+      output_.Line(fmt::format("{}  {}", DescribeKey(key), shown.empty() ? "deleted" : shown));
       std::fflush(stdout);
     }
   }
@@ -125,6 +127,7 @@ ExitCode WatchBucket(const GlobalOptions& global, const WatchOptions& options) {
        .key = options.key.value_or(""),
        .prefix = options.prefix,
        .since = options.all ? std::string(client::FollowerOptions::kAllKeysFirst) : options.since,
+       .rows = options.rows,
        .interrupted = Interrupted});
   CatchInterrupt();
 
@@ -158,6 +161,7 @@ void AddWatchCommand(Verb app) {
   verb.Take("BUCKET", &options->bucket, "The bucket").Required();
   const Option key = verb.Take("KEY", &options->key, "Only this key");
   verb.Take("--prefix", &options->prefix, "Only keys with this prefix").Value("TEXT").Excludes(key);
+  verb.Flag("--rows", &options->rows, "Also follow the rows of the keys");
   const Option all = verb.Flag("--all", &options->all, "List all existing keys first");
   verb.Take("--since", &options->since, "Resume from a position, as printed with --json")
       .Value("POSITION")

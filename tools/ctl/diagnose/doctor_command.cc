@@ -1,6 +1,7 @@
 // doctor: what is wrong, or soon will be, and what to do about it.
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/recovery_calls.h"
+#include "tools/ctl/rows/index_check.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -93,6 +95,7 @@ ExitCode Doctor(const GlobalOptions& global) {
   for (insight::Finding& finding : DiagnoseBackfills(AskBackfills(global, *status))) {
     findings.push_back(std::move(finding));
   }
+  std::ranges::move(DiagnoseBucketIndexes(global, *status), std::back_inserter(findings));
   const auto count = [&](insight::Weight weight) {
     return std::ranges::count(findings, weight, &insight::Finding::weight);
   };

@@ -290,7 +290,7 @@ ExitCode Show(const GlobalOptions& global, ExplainOptions options) {
 
   Json named = Json::object();
   SetBytes("bucket", options.bucket, &named);
-  SetBytes("key", options.key, &named);
+  SetKeyName(options.key, &named);
   Json shown = insight::ToJson(std::move(named), asked, nodes, *ring, explained);
   if (output.json()) {
     if (stale != staleness.end()) shown["staleness"] = insight::ToJson(stale->second);

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/limits.h"
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "ring/layout_history.h"
@@ -131,7 +132,7 @@ std::string NameOfBad(const BadRow& row) {
   if (row.space == Space::kHints && key.size() > 16) key.remove_prefix(16);
   const std::string_view what = row.space == Space::kHints ? "hint of " : "";
   if (const auto named = storage::DecodeKey(key)) {
-    return fmt::format("{}{} in bucket {}", what, Quoted(named->key), Quoted(named->bucket));
+    return fmt::format("{}{} in bucket {}", what, DescribeKey(named->key), Quoted(named->bucket));
   }
   return fmt::format("{}row {}", what, Quoted(row.key));
 }

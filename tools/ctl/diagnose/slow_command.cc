@@ -11,6 +11,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/rows/row_key.h"
 #include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/table.h"
@@ -49,7 +50,7 @@ struct SlowOne {
   std::string Key() const {
     const std::string key = Decoded(json, "key_base64");
     const uint64_t bytes = Figure("key_bytes");
-    return Quoted(key) + (bytes > key.size() ? fmt::format(".. ({} bytes)", bytes) : "");
+    return DescribeKey(key) + (bytes > key.size() ? fmt::format(".. ({} bytes)", bytes) : "");
   }
 };
 

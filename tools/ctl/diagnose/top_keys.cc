@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ordered_bucket.h"
+#include "base/rows/row_key.h"
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "base/text/words.h"
@@ -52,7 +53,7 @@ void AskSizes(client::Client* client, std::vector<SizedKey>* keys) {
 }
 
 std::string ShownKey(const insight::KeyLoad& load) {
-  return Quoted(load.key) +
+  return DescribeKey(load.key) +
          (load.key_bytes > load.key.size() ? fmt::format(".. ({} bytes)", load.key_bytes) : "");
 }
 

@@ -173,7 +173,7 @@ ExitCode Trace(const GlobalOptions& global, TraceOptions options) {
     if (output.json()) {
       Json shown = Json::object();
       SetBytes("bucket", options.bucket, &shown);
-      SetBytes("key", options.key, &shown);
+      SetKeyName(options.key, &shown);
       shown["requests"] = *requests;
       shown["silent"] = notes.silent();
       output.Json(shown);
