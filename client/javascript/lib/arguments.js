@@ -20,6 +20,7 @@ const FLAG = ["true or false", (value) => typeof value === "boolean"];
 const QUORUM_NAMES = ["one", "quorum", "all"];
 const QUORUM = ['a whole number, "one", "quorum" or "all"', (value) => Number.isInteger(value) || QUORUM_NAMES.includes(value)];
 const LIMIT = ["a number", (value) => typeof value === "number" && !Number.isNaN(value)];
+const COUNT = ["a whole number, and at least 1", (value) => Number.isInteger(value) && value >= 1];
 const DATA = ["a string or a Uint8Array", (value) => typeof value === "string" || isUint8Array(value)];
 const orNull = ([expected, test]) => [expected, (value) => value === null || test(value)];
 
@@ -36,30 +37,45 @@ function isObjectOfStrings(value) {
   return Object.prototype.toString.call(value) === "[object Object]" && Object.values(value).every((each) => typeof each === "string");
 }
 
+const areTerms = (index) => Object.prototype.toString.call(index) === "[object Object]" &&
+  Object.values(index).flat().every((term) => typeof term === "string");
+
 const KINDS = {
+  after: orNull(DATA),
+  all: FLAG,
   attemptTimeoutMs: LIMIT,
   attempts: LIMIT,
   concurrency: LIMIT,
+  connections: COUNT,
   contentType: orNull(TEXT),
-  context: orNull(TEXT),
+  context: orNull(["a string, or the result of a conditional write", (value) => typeof (value.context ?? value) === "string"]),
+  cursor: orNull(TEXT),
   exists: FLAG,
   expiresAtMs: ["a time in Unix milliseconds", (value) => Number.isInteger(value) && value > 0],
+  from: orNull(DATA),
   ifAbsent: orNull(FLAG),
   ifVersion: TEXT,
+  index: orNull(["an object with a string or strings for each index", (value) => typeof value === "function" || areTerms(value)]),
   keepExpiry: FLAG,
   key: orNull(DATA),
+  limit: COUNT,
   metadata: orNull(["a plain object whose values are strings", isObjectOfStrings]),
   onNoPrimary: ["a function", (value) => typeof value === "function"],
+  op: ["get, put or delete", (value) => ["get", "put", "delete"].includes(value)],
   password: orNull(TEXT),
   pr: orNull(QUORUM),
   prefix: orNull(DATA),
   pw: orNull(QUORUM),
   r: orNull(QUORUM),
   regions: orNull(['a list of distinct names in the order of preference, such as ["eu", "us"]', areRegions]),
+  reverse: FLAG,
+  rows: FLAG,
   since: orNull(TEXT),
   sloppy: orNull(FLAG),
+  sort: orNull(DATA),
   timeoutMs: LIMIT,
   tls: ["true, or options such as { ca }", (value) => typeof value === "boolean" || (typeof value === "object" && !isUint8Array(value))],
+  to: orNull(DATA),
   ttlMs: ["a positive number of milliseconds", (value) => Number.isFinite(value) && value > 0],
   user: orNull(TEXT),
   value: DATA,

@@ -1,20 +1,23 @@
 "use strict";
 
-const { bytesOf } = require("./arguments.js");
+const { checkOptions } = require("./arguments.js");
 const { Cluster } = require("./cluster.js");
-const { bytesIn, jsonOf, quote, target } = require("./encoding.js");
+const { bytesIn, jsonOf, quote, target, wordOf } = require("./encoding.js");
+const { answerFromJson } = require("./entry.js");
 const { errorOf } = require("./errors.js");
 const { ChangeFeed } = require("./feed.js");
-const { Keys } = require("./keys.js");
-const { serial } = require("./serial.js");
+const { Keys, pathOf } = require("./keys.js");
+const ranges = require("./ranges.js");
 const { Transaction } = require("./transaction.js");
+const { Turns } = require("./turns.js");
 
 class Session extends Keys {
   #token;
 
   constructor(cluster, token) {
     // One request at a time, because each needs the token from the previous response.
-    const send = serial(async (request) => {
+    const turns = new Turns();
+    const send = (request) => turns.take(async () => {
       const response = await cluster.send({ ...request, headers: { ...request.headers, "X-Eddy-Session": this.#token } });
       this.#token = response.headers["x-eddy-session"] ?? this.#token;
       return response;
@@ -43,16 +46,43 @@ class Client extends Keys {
     this.#cluster.close();
   }
 
-  async *keys(bucket, prefix = "") {
-    if (prefix !== null) bytesOf(prefix, "the prefix");
-    let after;
+  async *keys(bucket, prefix = "", options = undefined) {
+    let cursor;
     do {
-      const response = await this.#cluster.send({ method: "GET", path: target(`/kv/${quote(bucket)}/`, { limit: 1000, prefix, after }) });
-      if (response.status !== 200) throw errorOf(response);
-      const page = jsonOf(response);
-      for (const found of page.keys) yield bytesIn(found, "key");
-      after = page.next;
-    } while (after !== undefined);
+      const page = await this.keyPage(bucket, { ...checkOptions(options, ["r"]), prefix, cursor });
+      yield* page.keys;
+      cursor = page.cursor;
+    } while (cursor !== undefined);
+  }
+
+  async keyPage(bucket, options) {
+    const { prefix, cursor, limit = 1000, r } = checkOptions(options, ["prefix", "cursor", "limit", "r"]);
+    const response = await this.#cluster.send({ method: "GET", path: target(`/kv/${quote(bucket)}/`, { limit, prefix, after: cursor, r }) });
+    if (response.status !== 200) throw errorOf(response);
+    const { keys, next } = jsonOf(response);
+    return { keys: keys.map((found) => bytesIn(found, "key")), cursor: next };
+  }
+
+  rows(bucket, key, options) {
+    return ranges.readRows(this.#cluster, bucket, key, options);
+  }
+
+  deleteRows(bucket, key, options) {
+    return ranges.deleteRows(this.#cluster, bucket, key, options);
+  }
+
+  find(bucket, index, term, options) {
+    return ranges.find(this.#cluster, bucket, index, term, options);
+  }
+
+  async command(bucket, key, command, ...args) {
+    const options = args.at(-1)?.constructor === Object ? checkOptions(args.pop(), ["sort", "w", "pw", "sloppy"]) : {};
+    const response = await this.#cluster.send({
+      method: "POST", path: target(pathOf(bucket, key), options), headers: { "Content-Type": "application/json" },
+      body: Buffer.from(JSON.stringify({ command: [command, ...args].map(wordOf) })), writes: true, once: true,
+    });
+    if (response.status !== 200) throw errorOf(response);
+    return answerFromJson(jsonOf(response).answer);
   }
 
   session(token) {

@@ -8,155 +8,145 @@ const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { readAddresses } = require("./addresses.js");
 const { checkOptions, regionNames } = require("./arguments.js");
-const { pinAgent } = require("./cluster_pin.js");
+const { ClusterPin, pinAgent } = require("./cluster_pin.js");
 const { EddyError, NO_PRIMARY, errorOf } = require("./errors.js");
 const { isMetadataHeader } = require("./metadata.js");
+const { NoResponse, Node, inTurn } = require("./node.js");
 const { PATIENCE_MS, RegionChoice } = require("./region_choice.js");
 const { REPORT_PATH, reportFromMetrics } = require("./region_report.js");
+const { Turns } = require("./turns.js");
+const { WriteIds } = require("./write_ids.js");
 
-const PORT = 7480;
-const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs", "regions"];
-// The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
-const MAY_BE_STORED = new Set(["unknown-outcome", "http-502", "http-504"]);
-const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", ...MAY_BE_STORED]);
+const OPTIONS = ["user", "password", "tls", "timeoutMs", "attemptTimeoutMs", "regions", "connections"];
+// http-503 is the response of a node that has too many connections.
+const WORTH_RETRYING = new Set(["unavailable", "busy", "timeout", "corruption", "io", "http-503", "unknown-outcome"]);
 // A node that has left the cluster answers `unavailable`. Probes tell it from one that only lacks a quorum.
 const NOT_AN_ANSWER = new Set(["unavailable", "http-502", "http-503", "http-504"]);
-// The slowest rate at which a node is expected to receive and store a large value.
-const BYTES_PER_MS = 8 * 1024;
-// In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
-const ONCE_PATIENCE = 3;
+const LARGE_BYTES = 1024 * 1024;
+// After so many attempts without a response in time, a large value is a likelier cause than another hung node.
+const HASTY_ATTEMPTS = 2;
 const BACKOFF_MAX_MS = 500;
-const DOWN_MAX_MS = 30_000;
-const TIMER_MAX_MS = 2 ** 31 - 1;
-// Enough for any context.
-const HEADER_BYTES_MAX = 256 * 1024;
 // Each of the two rounds of a new client's probes gets this share of the timeout, so that a hung node leaves time for the request.
 const DISCOVERY_SHARE = 0.25;
 
 const isAnswer = (response) => response.status < 500 || !NOT_AN_ANSWER.has(errorOf(response).code);
 
-class NoResponse extends EddyError {
-  // `sent`: the node may have received the request. `untrusted`: its certificate was refused.
-  constructor(address, cause, sent, untrusted) {
-    const advice = untrusted ? "does `tls.ca` have the cluster's CA?" : cause.advice ?? "is a node running there?";
-    super("unavailable", `${address}: ${cause.message || cause.code} (${advice})`);
-    this.sent = sent;
-    this.untrusted = untrusted;
-  }
-}
+// What the attempts of one request have shown so far.
+class Attempts {
+  failure = new EddyError("unavailable", "no node could be tried in time");
+  maybeStored = false;
+  #request;
+  #writeId;
+  #nodeCount;
+  #began = performance.now();
+  #isRecognised = true; // by the cluster, if it is sent again
+  #distrust; // a refused certificate, which a node that is down must not hide
+  #untrusted = 0;
+  #late = 0;
+  #unknown = 0;
 
-class Node {
-  #address;
-  #options;
-  #failures = 0;
-  #downUntil = 0;
-
-  constructor(address, options) {
-    // Not "http:", because URL drops that scheme's default port.
-    const { hostname, port } = new URL(`eddy://${address}`);
-    if (!hostname) throw new TypeError(`"${address}" is not an address: give HOST or HOST:PORT`);
-    this.#address = address;
-    this.#options = { ...options, hostname: hostname.replace(/^\[|\]$/g, ""), port: port || PORT, maxHeaderSize: HEADER_BYTES_MAX };
+  constructor(request, writeId, nodeCount) {
+    this.#request = request;
+    this.#writeId = writeId;
+    this.#nodeCount = nodeCount;
   }
 
-  get isDown() {
-    return this.#downUntil > performance.now();
+  next() {
+    const age = this.maybeStored ? `; age=${Math.ceil(performance.now() - this.#began)}` : "";
+    const headers = { ...this.#request.headers, ...(this.#writeId && { "X-Eddy-Request-Id": this.#writeId + age }) };
+    return [{ ...this.#request, headers }, { isPatient: this.#request.body?.length >= LARGE_BYTES || this.#late >= HASTY_ATTEMPTS }];
   }
 
-  // The node is tried last for a while, longer after each failure, so that a hung node delays few requests.
-  failed() {
-    this.#failures += 1;
-    this.#downUntil = performance.now() + Math.min(DOWN_MAX_MS, 500 * 2 ** Math.min(this.#failures, 10));
+  beginRound() {
+    this.#untrusted = 0;
   }
 
-  async exchange(request, silenceMs, deadline) {
-    try {
-      const response = await this.#exchange(request, silenceMs, deadline);
-      this.#failures = this.#downUntil = 0;
-      return response;
-    } catch (error) {
-      this.failed();
-      throw error;
+  // An error on a retry says nothing about the first attempt, which may even have caused it.
+  isFinal({ status }) {
+    return status < (this.maybeStored ? 400 : 500) || (status === 412 && this.#isRecognised);
+  }
+
+  noteError(attempt, response) {
+    this.failure = errorOf(response);
+    if (this.failure.code !== "unknown-outcome") return;
+    this.#unknown += this.maybeStored;
+    this.#noteDoubt(attempt);
+  }
+
+  noteSilence(attempt, lost) {
+    this.failure = new EddyError(lost.code, lost.message);
+    if (lost.isUntrusted) {
+      this.#distrust = this.failure;
+      this.#untrusted += 1;
+    } else if (attempt.wasSent) {
+      this.#late += lost.isLate;
+      this.#noteDoubt(attempt);
+    } else if (this.#distrust) {
+      this.failure = this.#distrust;
     }
   }
 
-  #exchange({ method, path, headers, body, once, streams, anonymous }, silenceMs, deadline) {
-    return new Promise((resolve, reject) => {
-      const secure = this.#options.agent instanceof https.Agent;
-      const length = body === undefined ? {} : { "Content-Length": body.length };
-      const auth = anonymous ? undefined : this.#options.auth;
-      const within = (ms) => Math.max(0, Math.min(ms, deadline - performance.now(), TIMER_MAX_MS));
-      const options = { ...this.#options, listedAddress: this.#address, connectMs: within(silenceMs) };
-      const request = (secure ? https : http).request({ ...options, auth, method, path, headers: { ...headers, ...length } });
-      let timer;
-      let sent = false;
-      const allow = (ms) => {
-        clearTimeout(timer);
-        const late = () => request.destroy(new Error("no response in time"));
-        timer = setTimeout(late, within(ms));
-      };
-      const connected = () => {
-        sent = true;
-        allow(silenceMs * (once ? ONCE_PATIENCE : 1) + (body?.length ?? 0) / BYTES_PER_MS);
-      };
-      const fail = (error) => {
-        clearTimeout(timer);
-        reject(new NoResponse(this.#address, error, sent, !sent && Boolean(error.untrusted)));
-      };
-      request.on("error", fail);
-      request.on("socket", connected);
-      request.on("response", (response) => {
-        const finish = (rest) => {
-          clearTimeout(timer);
-          resolve({ status: response.statusCode, headers: response.headers, ...rest });
-        };
-        response.on("error", fail);
-        if (streams && response.statusCode === 200) return finish({ stream: response, node: this });
-        const chunks = [];
-        allow(silenceMs);
-        response.on("data", (chunk) => {
-          chunks.push(chunk);
-          allow(silenceMs);
-        });
-        response.on("end", () => finish({ body: Buffer.concat(chunks) }));
-      });
-      request.end(body);
-    });
+  get isHopeless() {
+    return !WORTH_RETRYING.has(this.failure.code) || (this.#request.once && !this.#isRecognised) ||
+      this.#untrusted === this.#nodeCount || this.#unknown > this.#nodeCount;
+  }
+
+  get error() {
+    return this.maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${this.failure.message}`) : this.failure;
+  }
+
+  #noteDoubt(attempt) {
+    if (!this.#request.writes) return;
+    this.maybeStored = true;
+    this.#isRecognised &&= attempt.wasUpgraded;
   }
 }
 
 class Cluster {
+  heardAt = -Infinity; // when a node last responded
+  #answeredAt = -Infinity; // when a request last got its final response
   #nodes;
   #agent;
+  #pin;
   #timeoutMs;
+  #connections;
+  #requests;
+  #writeIds = new WriteIds();
   #namedRegions;
   #choice;
+  #turn = 0;
   #discovery;
 
   constructor(nodes, options) {
-    const { user, password, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
+    const { user, password, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000, connections = 64 } = checkOptions(options, OPTIONS);
     const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
     const { addresses, tls } = readAddresses(nodes, options?.tls);
-    this.#agent = pinAgent(new (tls ? https : http).Agent({ ...tls, keepAlive: true }), addresses);
-    this.#nodes = addresses.map((address) => new Node(address, { agent: this.#agent, auth }));
+    const pin = (this.#pin = new ClusterPin(addresses));
+    const [agent, singleUseAgent] = [true, false].map((keepAlive) => pinAgent(new (tls ? https : http).Agent({ ...tls, keepAlive }), pin));
+    this.#agent = agent.on("free", () => this.#trimIdle());
+    this.#nodes = addresses.map((address) => new Node(address, { pin, auth, agent, singleUseAgent }));
     if (this.#nodes.length === 0) throw new TypeError("no node to talk to: give at least one");
-    // Each client prefers another node, which spreads the load.
     const ranks = this.#nodes.map(() => Math.random());
     this.#namedRegions = regionNames(regions ?? []);
     this.#choice = new RegionChoice([...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]), this.#namedRegions);
     this.#timeoutMs = timeoutMs;
     this.attemptTimeoutMs = attemptTimeoutMs;
+    this.#connections = connections;
+    this.#requests = new Turns(connections);
+    // Correctness does not depend on these turns, so a merge function that waits for another update cannot deadlock.
+    this.updates = new Turns(1, timeoutMs);
   }
 
   close() {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket.destroy();
   }
 
-  // The first response that a retry would not change. If a write gets an error or throws one, nothing was stored, unless the
-  // code is "unknown-outcome". A request has `method`, `path` and optionally `headers`, `body` and these flags:
-  //   writes   it changes data
-  //   once     it must not be sent again if it may have been stored
-  //   streams  the response to a success has an unread `stream` and its `node` instead of a `body`
+  // The first response of a node that a retry would not change. If a write gets an error or throws one, nothing was stored, unless
+  // the code is "unknown-outcome". A request has `method`, `path` and optionally `headers`, `body` and these flags:
+  //   writes    it changes data
+  //   once      it may be sent again only to a cluster that recognises it
+  //   streams   the response to a success has an unread `stream` and its `host` instead of a `body`
+  //   oneRound  each node is tried once
   async send(request) {
     for (const [name, text] of Object.entries(request.headers ?? {})) {
       // Contexts and session tokens often come back from a browser.
@@ -164,49 +154,65 @@ class Cluster {
         throw new EddyError("invalid-argument", `${name} has a character that no token has: pass the token unchanged`);
       }
     }
+    const queuedAt = performance.now();
+    return this.#requests.take(async () => {
+      // A queue that moves may be long. During an outage, its requests must not each wait for a timeout of their own.
+      if (performance.now() > Math.max(queuedAt, this.#answeredAt) + this.#timeoutMs) {
+        throw new EddyError("unavailable", "nothing sent: no node answered while the request waited for a connection");
+      }
+      const tryNodes = (writeId) => this.#tryNodes(request, new Attempts(request, writeId, this.#nodes.length));
+      const response = await (request.writes ? this.#writeIds.withNext(tryNodes) : tryNodes());
+      this.#answeredAt = performance.now();
+      return response;
+    });
+  }
+
+  async #tryNodes(request, attempts) {
     const deadline = performance.now() + this.#timeoutMs;
     const pause = this.pauses();
     if (!this.#choice.hasOneRegion) await this.#discover();
-    let maybeStored = false;
     let previous; // the node of the last attempt
     // Another region could not recognise the write.
-    const mayTake = (index) => !maybeStored || this.#choice.shareRegion(previous, index);
-    let failure = new EddyError("unavailable", "no node could be tried in time");
-    let distrust; // a refused certificate, which a node that is down must not hide
-    const finalError = () => (maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${failure.message}`) : failure);
+    const mayTake = (index) => !attempts.maybeStored || this.#choice.shareRegion(previous, index);
     while (await pause()) {
-      let untrusted = 0;
+      attempts.beginRound();
       let noPrimary;
-      const chosen = this.#choose().filter(mayTake);
-      if (maybeStored && chosen.length === 0) break;
-      for (const index of chosen.sort((a, b) => this.#nodes[a].isDown - this.#nodes[b].isDown)) {
+      const chosen = this.#choose().filter(mayTake).map((index) => ({ index, isDown: this.#nodes[index].isDown }));
+      if (attempts.maybeStored && chosen.length === 0) break;
+      for (const { index } of inTurn(chosen, this.#turn++)) {
         if (performance.now() >= deadline) break;
         if (!this.#choose().includes(index) || !mayTake(index)) continue;
         previous = index;
+        const [sent, attempt] = attempts.next();
         try {
-          const response = await this.#exchange(index, request, deadline);
-          if (response.status < (maybeStored ? 400 : 500)) return response;
-          failure = errorOf(response);
-          if (response.headers[NO_PRIMARY]) noPrimary = failure;
-          maybeStored ||= request.writes && MAY_BE_STORED.has(failure.code);
+          const response = await this.#exchange(index, sent, deadline, attempt);
+          if (attempts.isFinal(response)) return response;
+          attempts.noteError(attempt, response);
+          if (response.headers[NO_PRIMARY]) noPrimary = attempts.failure;
         } catch (error) {
           if (!(error instanceof NoResponse)) throw error;
-          failure = new EddyError(error.code, error.message);
-          if (error.untrusted) distrust = failure;
-          else if (distrust && !error.sent) failure = distrust;
-          maybeStored ||= request.writes && error.sent;
-          untrusted += error.untrusted;
+          attempts.noteSilence(attempt, error);
         }
-        // A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
-        if (!WORTH_RETRYING.has(failure.code) || (maybeStored && request.once) || untrusted === this.#nodes.length) throw finalError();
+        if (attempts.isHopeless) throw attempts.error;
       }
       // No node is on the side of the key's primary replicas, and waiting for them is not worth it.
-      if (noPrimary) {
-        failure = noPrimary;
+      if (noPrimary || (request.oneRound && chosen.length > 0)) {
+        attempts.failure = noPrimary ?? attempts.failure;
         break;
       }
     }
-    throw finalError();
+    throw attempts.error;
+  }
+
+  // Whether no node is of version 0.6. The first call may have to ask.
+  async isUpgraded() {
+    if (!this.#pin.isUpgraded && this.heardAt === -Infinity) await this.send({ method: "GET", path: "/livez", oneRound: true }).catch(() => {});
+    return this.#pin.isUpgraded;
+  }
+
+  #trimIdle() {
+    const idle = Object.values(this.#agent.freeSockets).map((sockets) => sockets.filter((socket) => !socket.destroyed));
+    if (idle.flat().length > this.#connections) idle.sort((a, b) => b.length - a.length)[0][0].destroy();
   }
 
   // A function to call before each attempt. It pauses for a random and growing time, except before the first attempt, and
@@ -223,12 +229,18 @@ class Cluster {
     };
   }
 
-  async #exchange(index, request, deadline) {
+  async #exchange(index, request, deadline, attempt) {
     const began = performance.now();
     try {
-      const response = await this.#nodes[index].exchange(request, this.attemptTimeoutMs, deadline);
-      if (isAnswer(response)) this.#choice.noteAnswer(index, performance.now());
-      else this.#choice.noteSilence(index, began, performance.now());
+      const response = await this.#nodes[index].exchange(request, this.attemptTimeoutMs, deadline, attempt);
+      this.heardAt = performance.now();
+      if (isAnswer(response)) {
+        attempt.host.answered();
+        this.#choice.noteAnswer(index, this.heardAt);
+      } else {
+        attempt.host.failed();
+        this.#choice.noteSilence(index, began, this.heardAt);
+      }
       return response;
     } catch (error) {
       if (error instanceof NoResponse) this.#choice.noteSilence(index, began, performance.now());
@@ -264,8 +276,8 @@ class Cluster {
   // Never rejects.
   async #probe(index, ms, headers) {
     const began = performance.now();
-    const request = { method: "GET", path: REPORT_PATH, headers, anonymous: true };
-    const response = await this.#nodes[index].exchange(request, ms, began + ms).catch(() => undefined);
+    const request = { method: "GET", path: REPORT_PATH, headers, probes: true };
+    const response = await this.#nodes[index].exchange(request, ms, began + ms, {}).catch(() => undefined);
     if (response && isAnswer(response)) this.#choice.noteReport(index, reportFromMetrics(response.body.toString()), performance.now());
     else this.#choice.noteFailedProbe(index, began, performance.now());
   }

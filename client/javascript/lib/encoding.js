@@ -2,7 +2,9 @@
 "use strict";
 
 const { bytesOf } = require("./arguments.js");
-const { metadataFromSiblings } = require("./metadata.js");
+
+// Proxies resolve dot segments, merge slashes and refuse a zero byte in a path, even where these are percent-encoded.
+const FRAGILE_KEY = /(^|%2F)\.{0,2}(%2F|$)|%00/;
 
 function quote(name) {
   return bytesOf(name, "a bucket's or key's name")
@@ -10,13 +12,20 @@ function quote(name) {
     .replace(/[^A-Za-z0-9\-._~]/g, (byte) => "%" + byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase());
 }
 
-// The path with the parameters that have a value.
+// The path with the parameters that have a value. An array repeats its parameter.
 function target(path, parameters) {
   const query = Object.entries(parameters)
     .filter(([, value]) => value !== undefined && value !== null)
+    .flatMap(([name, values]) => (Array.isArray(values) ? values.map((value) => [name, value]) : [[name, values]]))
     .map(([name, value]) => `${name}=${quote(value instanceof Uint8Array ? value : String(value))}`)
     .join("&");
   return query ? `${path}?${query}` : path;
+}
+
+// The same target in a form that no proxy changes. A node of version 0.6 refuses it.
+function withFragileKeyInQuery(path) {
+  const [, bucket, key, query] = /^(\/(?:kv|rows)\/[^/]*\/)([^?]+)\??(.*)$/.exec(path) ?? [];
+  return key && FRAGILE_KEY.test(key) ? `${bucket}?key=${key}${query && "&"}${query}` : path;
 }
 
 // A field that the node sends as text, or in Base64 if it is binary.
@@ -25,23 +34,14 @@ function bytesIn(fields, name) {
   return fields[name] === undefined ? undefined : Buffer.from(fields[name]);
 }
 
-// Undefined if the node left out the values because of their size.
-function entryFromJson({ siblings, context, version }) {
-  const entry = { values: [], context: context || undefined, version, type: siblings[0]?.type ?? "string" };
-  const expiries = siblings.map((sibling) => sibling.expires_at_ms);
-  if (expiries.length > 0 && !expiries.includes(undefined)) entry.expiresAtMs = Math.max(...expiries);
-  if (siblings[0]?.type) return { ...entry, values: [Buffer.from(JSON.stringify(siblings[0].value) + "\n")] };
-  const ordered = [...siblings].sort((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1));
-  for (const sibling of ordered) {
-    const value = bytesIn(sibling, "value");
-    if (value === undefined) return undefined;
-    // A write that was retried may be stored twice.
-    entry.values = [...entry.values.filter((other) => !other.equals(value)), value];
-  }
-  return { ...entry, ...metadataFromSiblings(ordered) };
-}
-
 const jsonOf = (response) => JSON.parse(response.body.toString());
 const wholeMs = (ms) => Math.max(1, Math.round(ms));
 
-module.exports = { bytesIn, entryFromJson, jsonOf, quote, target, wholeMs };
+// An argument of a command, for JSON.
+function wordOf(argument) {
+  if (typeof argument === "number" || typeof argument === "bigint") return String(argument);
+  const bytes = bytesOf(argument, "an argument");
+  return Buffer.from(bytes.toString()).equals(bytes) ? bytes.toString() : { base64: bytes.toString("base64") };
+}
+
+module.exports = { bytesIn, jsonOf, quote, target, wholeMs, withFragileKeyInQuery, wordOf };

@@ -21,6 +21,7 @@ class BatchError extends EddyError {
 }
 
 const conflict = (message, details) => Object.assign(new EddyError("conflict", message), details);
+const lateError = () => Object.assign(new Error("no response in time"), { isLate: true });
 
 function errorOf({ status, body }) {
   try {
@@ -31,4 +32,4 @@ function errorOf({ status, body }) {
   }
 }
 
-module.exports = { BatchError, EddyError, NO_PRIMARY, conflict, errorOf };
+module.exports = { BatchError, EddyError, NO_PRIMARY, conflict, errorOf, lateError };

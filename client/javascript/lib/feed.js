@@ -5,10 +5,11 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { checkOptions } = require("./arguments.js");
 const { WORTH_RETRYING } = require("./cluster.js");
-const { bytesIn, entryFromJson, jsonOf, quote, target } = require("./encoding.js");
+const { bytesIn, jsonOf, quote, target } = require("./encoding.js");
+const { entryFromJson } = require("./entry.js");
 const { EddyError, errorOf } = require("./errors.js");
 const { Keys, checkKey } = require("./keys.js");
-const { serial } = require("./serial.js");
+const { Turns } = require("./turns.js");
 
 // A node sends something at least this often.
 const HEARTBEAT_MS = 10_000;
@@ -40,13 +41,14 @@ class ChangeFeed {
   #onClose;
   #connection;
   #closed = false;
-  #next = serial(() => this.#nextChange());
+  #isListing = false;
+  #readers = new Turns();
 
   constructor(cluster, bucket, options, onClose) {
-    const { prefix, key, since } = checkOptions(options, ["prefix", "key", "since"]);
+    const { prefix, key, since, rows } = checkOptions(options, ["prefix", "key", "since", "rows"]);
     this.#cluster = cluster;
     this.#bucket = bucket;
-    this.#filter = { prefix, key: checkKey(key) };
+    this.#filter = { prefix, key: checkKey(key), rows: rows || undefined };
     this.#position = since || undefined;
     this.#onClose = onClose;
   }
@@ -61,7 +63,8 @@ class ChangeFeed {
   }
 
   get position() {
-    return this.#position;
+    // A reader that resumed in the middle of a listing would take the rest for all keys.
+    return this.#isListing ? "0" : this.#position;
   }
 
   [Symbol.asyncIterator]() {
@@ -69,7 +72,7 @@ class ChangeFeed {
   }
 
   next() {
-    return this.#next();
+    return this.#readers.take(() => this.#nextChange());
   }
 
   async return() {
@@ -96,13 +99,13 @@ class ChangeFeed {
     try {
       this.#connection ??= await this.#connect();
       if (this.#closed) return this.#disconnect();
-      const { node, events } = this.#connection;
+      const { host, events } = this.#connection;
       const { done, value: event } = await events.next();
       if (this.#closed) return undefined;
       if (done || event.event === "refused") {
         const error = done ? undefined : errorOf({ body: event.data });
         if (error && !WORTH_RETRYING.has(error.code)) throw error;
-        node.failed();
+        host.failed();
         this.#disconnect();
         return await sleep(RECONNECT_PAUSE_MS);
       }
@@ -129,24 +132,28 @@ class ChangeFeed {
   }
 
   async #changeOf({ event, data }) {
-    if (event === "listing" || event === "listed") return { kind: event };
+    if (event === "listing" || event === "listed") {
+      this.#isListing = event === "listing";
+      return { kind: event };
+    }
     if (event !== undefined || data === undefined) return undefined;
     const shown = JSON.parse(data);
-    const key = bytesIn(shown, "key");
-    return { kind: "changed", key, entry: entryFromJson(shown) ?? (await this.#readLarge(key, shown.version)) };
+    if (!shown.siblings) throw new EddyError("unsupported", "this client cannot follow a table: read its stream with an AWS SDK");
+    const [key, sort] = [bytesIn(shown, "key"), bytesIn(shown, "sort")];
+    return { kind: "changed", key, ...(sort && { sort }), entry: entryFromJson(shown) ?? (await this.#readLarge(key, sort, shown.version)) };
   }
 
-  async #readLarge(key, version) {
+  async #readLarge(key, sort, version) {
     const keys = new Keys(this.#cluster);
     try {
-      const entry = await keys.get(this.#bucket, key);
+      const entry = await keys.get(this.#bucket, key, { sort });
       if (entry.version === version) return entry;
       // The entry is newer than the event, or older because the bucket's read quorum is smaller than the feed's.
       const path = target("/admin/v1/changes.next", { bucket: this.#bucket, key, wait_ms: 0 });
       const response = await this.#cluster.send({ method: "GET", path });
       if (response.status !== 200) throw errorOf(response);
       const { r } = jsonOf(response);
-      return await keys.get(this.#bucket, key, r === undefined ? {} : { r, sloppy: false });
+      return await keys.get(this.#bucket, key, r === undefined ? { sort } : { sort, r, sloppy: false });
     } catch (error) {
       if (error.code !== "too-large") throw error;
       return undefined;

@@ -2,21 +2,26 @@
 /* eslint-disable no-dupe-class-members */ // Debian 12's ESLint takes all private methods for one.
 "use strict";
 
+const { performance } = require("node:perf_hooks");
 const { bytesOf, checkOptions } = require("./arguments.js");
-const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
+const { NOT_DONE, runBatch, skipped } = require("./batch.js");
+const { WORTH_RETRYING } = require("./cluster.js");
+const { quote, target, wholeMs } = require("./encoding.js");
+const { contextOf, entryFromJson, entryFromValue, versionOf } = require("./entry.js");
 const { BatchError, EddyError, NO_PRIMARY, conflict, errorOf } = require("./errors.js");
-const { metadataFromHeaders, metadataToHeaders } = require("./metadata.js");
+const { ACCEPT_FRAMES, decodeFrames, isFramed } = require("./frames.js");
+const { metadataToHeaders } = require("./metadata.js");
 
 const ATTEMPTS = 64;
 const CONCURRENCY = 16;
-const TTL_MAX_MS = 100 * 365 * 24 * 3600 * 1000;
 // What a merge function returns to delete the key.
 const DELETE = Symbol.for("eddy-client.DELETE");
 
-const READ_OPTIONS = ["r", "pr", "sloppy"];
-const DELETE_OPTIONS = ["context", "ifVersion", "w", "pw", "sloppy"];
-const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", "contentType", "metadata", ...DELETE_OPTIONS];
-const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "onNoPrimary", "w", "pw", ...READ_OPTIONS];
+const READ_OPTIONS = ["sort", "r", "pr", "sloppy"];
+const DELETE_OPTIONS = ["sort", "context", "ifVersion", "w", "pw", "sloppy"];
+const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", "contentType", "metadata", "index", ...DELETE_OPTIONS];
+const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "onNoPrimary", "index", "w", "pw", ...READ_OPTIONS];
+const OPTIONS_OF = { get: READ_OPTIONS, put: ["value", ...PUT_OPTIONS], delete: DELETE_OPTIONS };
 
 function checkKey(key) {
   // Without a key, a request would be about the whole bucket.
@@ -24,45 +29,41 @@ function checkKey(key) {
   return key;
 }
 
-const pathOf = (bucket, key) => `/kv/${quote(bucket)}/${quote(checkKey(key))}`;
-const versionOf = (response) => response.headers.etag?.replaceAll('"', "");
-const contextOf = (response) => response.headers["x-eddy-context"];
-
-let hasWarned = false;
-
-// A function that lacks its `return` gives undefined.
-function warnOfUndefined(merge) {
-  if (hasWarned) return;
-  hasWarned = true;
-  const name = merge.name || "(anonymous)";
-  process.emitWarning(`the merge function ${name} returned undefined, which deletes the key: return the new value, or DELETE from ` +
-    "eddy-client if you mean to delete it", { code: "EDDY_MERGE_RETURNED_UNDEFINED" });
+function pathOf(bucket, key) {
+  const path = `/kv/${quote(bucket)}/${quote(checkKey(key))}`;
+  if (/^\/kv\/table%3A.*%2F/.test(path)) {
+    throw new EddyError("invalid-argument", "this client cannot name the sort key of a table: use an AWS SDK");
+  }
+  return path;
 }
 
-// Starts nothing after the first failure, because during an outage every further key would wait for its own timeout.
-// `prepare` checks an item, so that a mistake is found before anything is written, and returns the item's operation.
-async function batch(iterable, options, names, prepare) {
-  const { concurrency = CONCURRENCY, ...shared } = checkOptions(options, ["concurrency", ...names]);
+async function merged(entry, merge, onNoPrimary) {
+  if (entry.type !== "string") {
+    throw new EddyError("invalid-argument",
+      `nothing written: the key is a ${entry.type}, which update would turn into a string; change it with command()`);
+  }
+  if (entry.noPrimary) await onNoPrimary?.();
+  const result = await merge(entry.values);
+  if (result === undefined) {
+    throw new TypeError(`nothing written: the merge function ${merge.name || "(anonymous)"} returned undefined; return the new value, ` +
+      "or DELETE from eddy-client to delete the key");
+  }
+  return result === DELETE ? DELETE : bytesOf(result, "the value");
+}
+
+function termsOf(siblings) {
+  const terms = {};
+  for (const [name, own] of siblings.flatMap(({ index }) => Object.entries(index ?? {}))) terms[name] = [...(terms[name] ?? []), ...own];
+  return terms;
+}
+
+function listOf(iterable) {
   if (typeof iterable === "string" || iterable instanceof Uint8Array) throw new TypeError("give a list of keys, not one key");
-  if (!(concurrency >= 1)) throw new RangeError("concurrency must be at least 1");
-  const items = [...iterable].map((item) => prepare(item, shared));
-  const results = Array(items.length).fill(new EddyError("skipped", "not tried, because another key of the batch had failed"));
-  const errors = [];
-  let next = 0;
-  const work = async () => {
-    while (errors.length === 0 && next < items.length) {
-      const index = next++;
-      try {
-        results[index] = await items[index]();
-      } catch (error) {
-        errors.push((results[index] = error));
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, work));
-  if (errors.length > 0) throw errors.find((error) => !(error instanceof EddyError)) ?? new BatchError(results);
-  return results;
+  return [...iterable];
 }
+
+// At the limit of siblings, a write succeeds only if it has read some of them.
+const needsNewRead = ({ code, message }) => code === "conflict" || (code === "too-large" && message.includes("siblings"));
 
 class Keys {
   #cluster;
@@ -80,9 +81,7 @@ class Keys {
   async put(bucket, key, value, options) {
     const { ttlMs, ...rest } = checkOptions(options, PUT_OPTIONS);
     if (ttlMs !== undefined && rest.expiresAtMs !== undefined) throw new TypeError("give ttlMs or expiresAtMs, not both");
-    // For a node of version 0.5, which ignores the exact time. It takes at most a hundred years.
-    const leftMs = rest.expiresAtMs === undefined ? ttlMs : Math.min(rest.expiresAtMs - Date.now(), TTL_MAX_MS);
-    const ttl = leftMs === undefined ? undefined : `${wholeMs(leftMs)}ms`;
+    const ttl = ttlMs === undefined ? undefined : `${wholeMs(ttlMs)}ms`;
     return this.#write("PUT", pathOf(bucket, key), bytesOf(value, "the value"), rest, ttl);
   }
 
@@ -91,98 +90,143 @@ class Keys {
   }
 
   async update(bucket, key, merge, options) {
-    const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, onNoPrimary, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
-    let failure;
-    for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
-      const { entry, isBlind } = await this.#read(bucket, key, { r, pr, sloppy }, { "X-Eddy-For-Update": (w ?? null) === null ? "true" : `w=${w}` });
-      const { values, context, expiresAtMs, contentType, metadata } = entry;
-      if (entry.noPrimary) await onNoPrimary?.();
-      const exists = values.length > 0;
-      const merged = await merge(values);
-      if (merged === undefined && exists) warnOfUndefined(merge);
-      const expiry = keepExpiry && ttlMs === undefined ? { expiresAtMs } : { ttlMs };
-      const deletes = merged === undefined || merged === DELETE;
-      try {
-        if (!deletes) return await this.put(bucket, key, merged, { context, ...expiry, contentType, metadata, w, pw, sloppy });
-        if (isBlind) {
-          throw new EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it holds; " +
-            "start them, or try again");
+    const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, onNoPrimary, sort, index, r, pr, w, pw, sloppy } =
+      checkOptions(options, UPDATE_OPTIONS);
+    const forUpdate = { "X-Eddy-For-Update": (w ?? null) === null ? "true" : `w=${w}` };
+    return this.#cluster.updates.take(async () => {
+      let failure;
+      for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
+        const { entry, isBlind } = await this.#read(bucket, key, { sort, r, pr, sloppy }, forUpdate);
+        const { context, expiresAtMs } = entry;
+        const value = await merged(entry, merge, onNoPrimary);
+        try {
+          if (value !== DELETE) {
+            const kept = entry.siblings.findLast((sibling) => sibling.value.equals(value));
+            const { contentType, metadata } = kept ?? entry;
+            const terms = typeof index === "function" ? index(value) : index ?? termsOf(kept ? [kept] : entry.siblings);
+            const expiry = keepExpiry && ttlMs === undefined ? { expiresAtMs } : { ttlMs };
+            return await this.put(bucket, key, value, { context, ...expiry, contentType, metadata, sort, index: terms, w, pw, sloppy });
+          }
+          if (isBlind) {
+            throw new EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it holds; " +
+              "start them, or try again");
+          }
+          // A delete without a context would remove values that were written after the read.
+          return context && (await this.delete(bucket, key, { context, sort, w, pw, sloppy }));
+        } catch (error) {
+          if (!needsNewRead(error)) throw error;
+          failure = error;
         }
-        // A delete without a context would remove values that were written after the read.
-        return context && (await this.delete(bucket, key, { context, w, pw, sloppy }));
-      } catch (error) {
-        if (error.code !== "conflict") throw error;
-        failure = error;
       }
-    }
-    throw failure;
+      throw failure;
+    }, target(pathOf(bucket, key), { sort }));
   }
 
-  getMany(bucket, keys, options) {
-    return batch(keys, options, READ_OPTIONS, (key, shared) => () => this.get(bucket, key, shared));
-  }
-
-  putMany(bucket, writes, options) {
-    return batch(writes, options, PUT_OPTIONS, (write, shared) => {
-      const { key, value, ...own } = checkOptions(write, ["key", "value", ...PUT_OPTIONS]);
-      bytesOf(key, "a key");
-      bytesOf(value, "a value");
-      return () => this.put(bucket, key, value, { ...shared, ...own });
+  async batch(bucket, operations, options) {
+    const { concurrency = CONCURRENCY } = checkOptions(options, ["concurrency"]);
+    if (!(concurrency >= 1)) throw new RangeError("concurrency must be at least 1");
+    // A program's mistake is found before anything is written.
+    const checked = listOf(operations).map((operation) => {
+      if (!Object.hasOwn(OPTIONS_OF, operation?.op)) throw new TypeError('an operation is an object whose "op" is get, put or delete');
+      checkOptions(operation, ["op", "key", ...OPTIONS_OF[operation.op]]);
+      bytesOf(operation.key, "a key");
+      return operation.op === "put" ? { ...operation, value: bytesOf(operation.value, "a value") } : operation;
     });
+    const isBatched = checked.length > 0 && !String(bucket).startsWith("table:") && (await this.#cluster.isUpgraded());
+    const results = isBatched ? await runBatch(this.#send, bucket, checked) : checked.map(() => NOT_DONE);
+    await this.#runSingly(bucket, checked, results, concurrency);
+    if (results.some((result) => result instanceof EddyError)) throw new BatchError(results);
+    return results;
   }
 
-  deleteMany(bucket, keys, options) {
-    return batch(keys, options, DELETE_OPTIONS, (item, shared) => {
-      const { key, ...own } = checkOptions(item?.key === undefined ? { key: item } : item, ["key", ...DELETE_OPTIONS]);
-      bytesOf(key, "a key");
-      return () => this.delete(bucket, key, { ...shared, ...own });
-    });
+  async getMany(bucket, keys, options) {
+    const { concurrency, ...shared } = checkOptions(options, ["concurrency", ...READ_OPTIONS]);
+    return this.batch(bucket, listOf(keys).map((key) => ({ op: "get", key, ...shared })), { concurrency });
+  }
+
+  async putMany(bucket, writes, options) {
+    const { concurrency, ...shared } = checkOptions(options, ["concurrency", ...PUT_OPTIONS]);
+    const names = ["key", "value", ...PUT_OPTIONS];
+    return this.batch(bucket, listOf(writes).map((write) => ({ ...shared, ...checkOptions(write, names), op: "put" })), { concurrency });
+  }
+
+  async deleteMany(bucket, keys, options) {
+    const { concurrency, ...shared } = checkOptions(options, ["concurrency", ...DELETE_OPTIONS]);
+    const operationOf = (item) => ({ ...shared, ...(item?.key === undefined ? { key: item } : item), op: "delete" });
+    return this.batch(bucket, listOf(keys).map(operationOf), { concurrency });
+  }
+
+  // Fills in the results that are NOT_DONE. It tries every key while any node responds. Once a key has used up its timeout, the
+  // others go to each node only once.
+  async #runSingly(bucket, operations, results, concurrency) {
+    const places = [...results.keys()].filter((place) => results[place] === NOT_DONE);
+    for (const place of places) results[place] = skipped();
+    let [keys, next, isOver] = [this, 0, false];
+    const work = async () => {
+      while (!isOver && next < places.length) {
+        const [place, began] = [places[next++], performance.now()];
+        const { op, key, value, ...options } = operations[place];
+        try {
+          results[place] = await (op === "put" ? keys.put(bucket, key, value, options) : keys[op](bucket, key, options));
+        } catch (error) {
+          results[place] = error;
+          isOver ||= !(error instanceof EddyError);
+          if (!WORTH_RETRYING.has(error.code)) continue;
+          isOver ||= this.#cluster.heardAt < began;
+          keys = new Keys(this.#cluster, (request) => this.#send({ ...request, oneRound: true }));
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(concurrency, places.length) }, work));
+    const mistake = results.find((result) => result instanceof Error && !(result instanceof EddyError));
+    if (mistake) throw mistake;
   }
 
   // `isBlind`: the read was answered only because `headers` say that an update follows.
-  async #read(bucket, key, { r, pr, sloppy }, headers) {
-    const read = (dot) => this.#send({ method: "GET", path: target(pathOf(bucket, key), { r, pr, sloppy, dot }), headers });
+  async #read(bucket, key, { sort, r, pr, sloppy }, headers) {
+    const read = (dot) => this.#send({ method: "GET", path: target(pathOf(bucket, key), { sort, r, pr, sloppy, dot }),
+      headers: dot ? headers : { ...headers, ...ACCEPT_FRAMES } });
     for (const pause = this.#cluster.pauses(); await pause(); ) {
       const response = await read();
       const result = (entry) => ({
         entry: response.headers[NO_PRIMARY] ? { ...entry, noPrimary: true } : entry,
         isBlind: Boolean(response.headers["x-eddy-blind"]),
       });
-      const found = { values: [], context: contextOf(response), version: versionOf(response), type: "string" };
-      if (response.status === 404) return result(found);
-      const expiry = response.headers["x-eddy-expires-at-ms"];
-      if (expiry) found.expiresAtMs = Number(expiry);
-      Object.assign(found, metadataFromHeaders(response.headers));
-      if (response.status === 200) return result({ ...found, values: [response.body], type: response.headers["x-eddy-type"] ?? "string" });
-      if (response.status !== 409) throw errorOf(response);
-      const shown = jsonOf(response);
-      for (const sibling of shown.siblings.filter(({ value, value_base64 }) => (value ?? value_base64) === undefined)) {
+      if ((response.status === 200 && !isFramed(response)) || response.status === 404) return result(entryFromValue(response));
+      if (response.status !== 200 && response.status !== 409) throw errorOf(response);
+      const [shown, frames] = decodeFrames(response);
+      for (const sibling of shown.siblings.filter((each) => (each.value_frame ?? each.value ?? each.value_base64) === undefined)) {
         // It was too large to be listed, and may have been replaced meanwhile.
         const single = await read(sibling.dot);
         if (single.status === 200) sibling.value = single.body;
         else if (single.status !== 404) throw errorOf(single);
       }
-      const entry = entryFromJson(shown);
+      const entry = entryFromJson(shown, frames);
       if (entry) return result(entry);
     }
     throw new EddyError("busy", "the key's siblings kept changing while they were read: try again");
   }
 
-  async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, w, pw, sloppy, ...described }, ttl) {
+  async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, sort, index: terms, w, pw, sloppy, ...described }, ttl) {
+    if (typeof terms === "function") throw new TypeError("only update takes a function as its index");
+    const index = Object.entries(terms ?? {}).flatMap(([name, own]) => [own].flat().map((term) => `${name}:${term}`));
     const headers = metadataToHeaders(described);
     // It makes a bucket that keeps no metadata refuse the write.
     const metadata = Object.keys(headers).length > 0 ? true : undefined;
     // Redis commands can set times that a number holds only roughly, and that may be rounded beyond what a node takes.
     if (expiresAtMs !== undefined) headers["X-Eddy-Expires-At-Ms"] = String(Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER));
-    if (context) headers["X-Eddy-Context"] = context;
     if (ifVersion !== undefined) headers["If-Match"] = `"${ifVersion}"`;
     if (ifAbsent) headers["If-None-Match"] = "*";
     const once = ifVersion !== undefined || Boolean(ifAbsent);
-    const response = await this.#send({ method, path: target(path, { w, pw, sloppy, ttl, metadata }), headers, body, writes: true, once });
-    if (response.status === 200 || response.status === 204) return contextOf(response);
+    const token = context?.context ?? context;
+    // A linearizable bucket refuses an empty context, which would otherwise turn into a write without a condition.
+    if (token || (token === "" && !once)) headers["X-Eddy-Context"] = token;
+    const where = target(path, { sort, index, w, pw, sloppy, ttl, metadata });
+    const response = await this.#send({ method, path: where, headers, body, writes: true, once });
+    if (response.status === 204) return once ? { version: versionOf(response), context: contextOf(response) ?? "" } : contextOf(response);
     if (response.status === 412) throw conflict("the key has changed since it was read: read it again", { version: versionOf(response) });
     throw errorOf(response);
   }
 }
 
-module.exports = { ATTEMPTS, DELETE, Keys, checkKey };
+module.exports = { ATTEMPTS, DELETE, Keys, checkKey, pathOf };

@@ -21,7 +21,7 @@ function metadataToHeaders({ contentType, metadata }) {
   return headers;
 }
 
-// The fields of an entry, of those that the value has.
+// The fields of a sibling, of those that the value has.
 function metadataFromHeaders(headers) {
   const decode = (text) => Buffer.from(text, "latin1").toString();
   const entries = Object.entries(headers).filter(([name]) => name.startsWith(PREFIX));
@@ -31,10 +31,4 @@ function metadataFromHeaders(headers) {
   return fields;
 }
 
-// Likewise, from the last of the siblings that has any.
-function metadataFromSiblings(siblings) {
-  const { content_type: contentType, metadata } = siblings.filter((each) => each.content_type || each.metadata).pop() ?? {};
-  return { ...(contentType && { contentType }), ...(metadata && { metadata }) };
-}
-
-module.exports = { isMetadataHeader, metadataFromHeaders, metadataFromSiblings, metadataToHeaders };
+module.exports = { isMetadataHeader, metadataFromHeaders, metadataToHeaders };

@@ -3,24 +3,14 @@
 "use strict";
 
 const { bytesOf, checkOptions } = require("./arguments.js");
-const { bytesIn, jsonOf, wholeMs } = require("./encoding.js");
+const { bytesIn, jsonOf, wholeMs, wordOf } = require("./encoding.js");
+const { answerFromJson } = require("./entry.js");
 const { EddyError, conflict, errorOf } = require("./errors.js");
 const { ATTEMPTS, Keys } = require("./keys.js");
 
 const base64 = (data) => bytesOf(data, "a bucket, key or value").toString("base64");
 const keyFields = (bucket, key) => ({ bucket_base64: base64(bucket), key_base64: base64(key) });
 const nameOf = (bucket, key) => `${base64(bucket)} ${base64(key)}`;
-
-function wordOf(word) {
-  if (typeof word === "number" || typeof word === "bigint") return String(word);
-  return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytesOf(word, "an argument that is no number"));
-}
-
-function replyOf(answer) {
-  if (Array.isArray(answer)) return answer.map(replyOf);
-  if (answer?.base64 !== undefined) return Buffer.from(answer.base64, "base64");
-  return typeof answer === "string" ? Buffer.from(answer) : answer;
-}
 
 // In place of a value that only the commit computes.
 const COMMANDED = Symbol("commanded");
@@ -110,7 +100,7 @@ class Transaction {
       throw conflict(`nothing written: the key ${JSON.stringify(String(details.key))} has changed, or its check failed`, details);
     }
     if (response.status !== 200) throw errorOf(response);
-    return (jsonOf(response).answers ?? []).map(({ answer }) => replyOf(answer));
+    return (jsonOf(response).answers ?? []).map(({ answer }) => answerFromJson(answer));
   }
 
   // Otherwise the error is not a conflict, or an explicit check failed and would fail again.

@@ -1,16 +1,18 @@
-"""The addresses of nodes, as a program gives them: HOST, HOST:PORT, or an http or https URL without a path."""
+"""The addresses of nodes, as a program gives them: HOST, HOST:PORT, or an http or https URL, whose path is a proxy's prefix."""
 
 from __future__ import annotations
 
+import re
 import ssl
 import urllib.parse
 from typing import Sequence
 
 _PORTS = {"http": 80, "https": 443}
+_PREFIX = re.compile(r"[!-~]*")
 
 
 def read_addresses(nodes: str | Sequence[str], tls: ssl.SSLContext | bool | None) -> tuple[list[str], ssl.SSLContext | bool | None]:
-    """Each node as HOST or HOST:PORT, and the value of `tls` that the URLs imply."""
+    """Each node as HOST or HOST:PORT with its prefix, and the value of `tls` that the URLs imply."""
     addresses, schemes = [], set()
     for node in nodes.split(",") if isinstance(nodes, str) else nodes:
         address = node.strip()
@@ -18,10 +20,13 @@ def read_addresses(nodes: str | Sequence[str], tls: ssl.SSLContext | bool | None
             url = urllib.parse.urlsplit(address)
             if "@" in url.netloc:
                 raise ValueError("an address cannot have a login: pass user and password")
-            if url.scheme not in _PORTS or not url.hostname or url.path not in ("", "/") or url.query or url.fragment:
+            if url.scheme not in _PORTS or not url.hostname or not _PREFIX.fullmatch(url.path) or url.query or url.fragment:
                 raise ValueError(f"{address!r} is not an address: give HOST, HOST:PORT or http://HOST:PORT")
             schemes.add(url.scheme)
             address = url.netloc if url.port else f"{url.netloc.rstrip(':')}:{_PORTS[url.scheme]}"
+            address += url.path.rstrip("/")
+        elif "/" in address:
+            raise ValueError(f"{address!r} is not an address: give HOST, HOST:PORT or http://HOST:PORT/PREFIX")
         addresses.append(address)
     if tls is None and "https" in schemes:
         tls = True

@@ -7,9 +7,10 @@ import ssl
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, Sequence, TypeVar
 
 from ._client import AsyncClient, AsyncSession
-from ._cluster import Data
+from ._cluster import CONNECTIONS
 from ._feed import AsyncChangeFeed, Change
-from ._keys import ATTEMPTS, AsyncKeys
+from ._keys import ATTEMPTS, AsyncKeys, Quorum
+from ._request import Data
 from ._runtime import BlockingRuntime, run_blocking
 from ._transaction import AsyncTransaction
 
@@ -39,6 +40,7 @@ class _Keys:
     put = _blocking(AsyncKeys.put)
     delete = _blocking(AsyncKeys.delete)
     update = _blocking(AsyncKeys.update)
+    batch = _blocking(AsyncKeys.batch)
     get_many = _blocking(AsyncKeys.get_many)
     put_many = _blocking(AsyncKeys.put_many)
     delete_many = _blocking(AsyncKeys.delete_many)
@@ -103,16 +105,18 @@ class _BlockingAsyncClient(AsyncClient):
 
 
 class Client(_Keys):
-    """`nodes` are the HTTP addresses of some nodes, as HOST, HOST:PORT or URL. The client uses one, and the next when that one fails.
+    """`nodes` are the HTTP addresses of some nodes, as HOST, HOST:PORT or URL. The client spreads its requests over them.
 
     `timeout` limits a request with all its retries, in seconds. A node that is silent for `attempt_timeout` has failed.
+    At most `connections` requests are in flight, and others wait for their turn.
     The client stays in the region of the first node while that region answers, unless `regions` names the regions to prefer.
     Any number of threads can share a client. A forked child can keep using it, and opens its own connections."""
 
     def __init__(self, nodes: str | Sequence[str], *, user: str = "", password: str = "", tls: ssl.SSLContext | bool | None = None,
-                 timeout: float = 10.0, attempt_timeout: float = 2.0, regions: str | Sequence[str] | None = None):
+                 timeout: float = 10.0, attempt_timeout: float = 2.0, regions: str | Sequence[str] | None = None,
+                 connections: int = CONNECTIONS):
         self._inner = _BlockingAsyncClient(nodes, user=user, password=password, tls=tls, timeout=timeout, attempt_timeout=attempt_timeout,
-                                           regions=regions)
+                                           regions=regions, connections=connections)
 
     def __enter__(self) -> Client:
         return self
@@ -121,14 +125,19 @@ class Client(_Keys):
         self.close()
 
     close = _blocking(AsyncClient.close)
+    key_page = _blocking(AsyncClient.key_page)
+    rows = _blocking(AsyncClient.rows)
+    delete_rows = _blocking(AsyncClient.delete_rows)
+    find = _blocking(AsyncClient.find)
+    command = _blocking(AsyncClient.command)
 
-    def keys(self, bucket: str, prefix: Data = "") -> Iterator[bytes]:
+    def keys(self, bucket: str, prefix: Data = "", *, r: Quorum | None = None) -> Iterator[bytes]:
         """The bucket's keys with this prefix, in no particular order. There is no index, so the nodes scan all their records."""
-        after = None
+        cursor = None
         while True:
-            keys, after = run_blocking(self._inner._page_of_keys(bucket, prefix, after))
-            yield from keys
-            if after is None:
+            page = self.key_page(bucket, prefix, cursor=cursor, r=r)
+            yield from page.keys
+            if (cursor := page.cursor) is None:
                 return
 
     def session(self, token: str | None = None) -> Session:
@@ -143,6 +152,7 @@ class Client(_Keys):
         """Calls `steps` with a transaction and commits it, again after a conflict. See AsyncClient.transact."""
         return run_blocking(self._inner.transact(lambda inner: steps(Transaction(inner)), attempts=attempts))
 
-    def changes(self, bucket: str, *, prefix: Data | None = None, key: Data | None = None, since: str | None = None) -> ChangeFeed:
+    def changes(self, bucket: str, *, prefix: Data | None = None, key: Data | None = None, since: str | None = None,
+                rows: bool = False) -> ChangeFeed:
         """Subscribes to the changes of a bucket, of the keys with a prefix, or of one key. See AsyncClient.changes."""
-        return ChangeFeed(run_blocking(self._inner.changes(bucket, prefix=prefix, key=key, since=since)))
+        return ChangeFeed(run_blocking(self._inner.changes(bucket, prefix=prefix, key=key, since=since, rows=rows)))

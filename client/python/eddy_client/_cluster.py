@@ -3,207 +3,107 @@
 from __future__ import annotations
 
 import base64
-import collections
 import contextlib
 import dataclasses
 import itertools
-import json
 import math
 import random
 import ssl
 import threading
 import time
-import urllib.parse
-from typing import Iterator, Mapping, Sequence, Union
+from typing import Iterator, Sequence
 
-from . import _metadata, _cluster_pin, _region_report
+from . import _region_report
 from ._addresses import read_addresses
 from ._cluster_pin import ClusterPin
-from ._connection import Connection, Limit, Response
-from ._errors import EddyError, UnknownOutcome, error_from_json
+from ._connection import Limit, Response
+from ._errors import EddyError, UnknownOutcome
+from ._node import Attempt, Node, NoResponse, check_headers, in_turn
 from ._region_choice import PATIENCE_SECONDS, RegionChoice
+from ._replies import error_of
+from ._request import Request
 from ._runtime import BlockingRuntime, Runtime, run_blocking
+from ._turns import Turns
+from ._write_ids import WriteIds
 
-Data = Union[str, bytes]
-
-PORT = 7480
-
-# The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
-MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
+CONNECTIONS = 64
 NO_PRIMARY = "x-eddy-no-primary"  # a header
-WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
+# http-503 is the response of a node that has too many connections.
+WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", "unknown-outcome"}
 # A node that has left the cluster answers `unavailable`. Probes tell it from one that only lacks a quorum.
 _NOT_AN_ANSWER = {"unavailable", "http-502", "http-503", "http-504"}
-# The slowest rate at which a node is expected to store a large value.
-_BYTES_PER_SECOND = 8 * 1024 * 1024
-# In attempt timeouts. No other node can take over a request that is sent once, so giving up early would only hide its outcome.
-_ONCE_PATIENCE = 3
+_LARGE_BYTES = 1024 * 1024
+# After so many attempts without a response in time, a large value is a likelier cause than another hung node.
+_HASTY_ATTEMPTS = 2
 _BACKOFF_MAX_SECONDS = 0.5
-_DOWN_MAX_SECONDS = 30.0
-_IDLE_CONNECTIONS_MAX = 64
 # Each of the two rounds of a new client's probes gets this share of the timeout, so that a hung node leaves time for the request.
 _DISCOVERY_SHARE = 0.25
 _DISCOVERY_POLL_SECONDS = 0.002
 
 
-def to_bytes(data: Data) -> bytes:
-    if isinstance(data, str):
-        return data.encode()
-    try:
-        return bytes(memoryview(data))
-    except TypeError:
-        raise TypeError(f"expected str or bytes, not {type(data).__name__}: encode it first, such as with json.dumps") from None
+class _Attempts:
+    """What the attempts of one request have shown so far."""
 
+    def __init__(self, request: Request, write_id: str | None, node_count: int):
+        self.failure = EddyError("unavailable", "no node could be tried in time")
+        self.maybe_stored = False
+        self._request = request
+        self._write_id = write_id
+        self._node_count = node_count
+        self._began = time.monotonic()
+        self._is_recognised = True  # by the cluster, if it is sent again
+        self._distrust: EddyError | None = None  # a refused certificate, which a node that is down must not hide
+        self._untrusted = self._late = self._unknown = 0
 
-def quote(name: Data) -> str:
-    return urllib.parse.quote(to_bytes(name), safe="")
+    def next(self) -> tuple[Request, Attempt]:
+        request = self._request
+        if self._write_id:
+            age = f"; age={math.ceil((time.monotonic() - self._began) * 1000)}" if self.maybe_stored else ""
+            request = dataclasses.replace(request, headers={**request.headers, "X-Eddy-Request-Id": self._write_id + age})
+        return request, Attempt(is_patient=len(request.body) >= _LARGE_BYTES or self._late >= _HASTY_ATTEMPTS)
 
+    def begin_round(self) -> None:
+        self._untrusted = 0
 
-def target(path: str, **parameters: Data | int | None) -> str:
-    """The path with the parameters that are not None."""
-    query = "&".join(f"{name}={quote(value if isinstance(value, (str, bytes)) else json.dumps(value))}"
-                     for name, value in parameters.items() if value is not None)
-    return f"{path}?{query}" if query else path
+    def is_final(self, response: Response) -> bool:
+        # An error on a retry says nothing about the first attempt, which may even have caused it.
+        return response.status < (400 if self.maybe_stored else 500) or (response.status == 412 and self._is_recognised)
 
+    def note_error(self, attempt: Attempt, response: Response) -> None:
+        self.failure = error_of(response)
+        if self.failure.code == "unknown-outcome":
+            self._unknown += self.maybe_stored
+            self._note_doubt(attempt)
 
-def error_of(response: Response) -> EddyError:
-    try:
-        return error_from_json(json.loads(response.body))
-    except (ValueError, KeyError, TypeError):
-        return EddyError(f"http-{response.status}", response.body.decode("utf-8", "replace").strip())
+    def note_silence(self, attempt: Attempt, lost: NoResponse) -> None:
+        self.failure = EddyError(lost.code, str(lost))
+        if lost.is_untrusted:
+            self._distrust = self.failure
+            self._untrusted += 1
+        elif attempt.was_sent:
+            self._late += lost.is_late
+            self._note_doubt(attempt)
+        elif self._distrust:
+            self.failure = self._distrust
 
+    def is_hopeless(self) -> bool:
+        return (self.failure.code not in WORTH_RETRYING or (self._request.once and not self._is_recognised)
+                or self._untrusted == self._node_count or self._unknown > self._node_count)
 
-@dataclasses.dataclass(frozen=True)
-class Request:
-    method: str
-    target: str
-    headers: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    body: bytes = b""
-    writes: bool = False
-    once: bool = False  # a write that must not be sent again if it may have been stored
-    streams: bool = False  # the caller reads the body of a 200 from the connection
+    def error(self) -> EddyError:
+        return UnknownOutcome("unknown-outcome", f"the write may be stored; {self.failure}") if self.maybe_stored else self.failure
 
-
-class Stream(Response):
-    """A response whose body has not been read. The caller closes the connection."""
-
-    def __init__(self, head: Response, node: Node, connection: Connection):
-        super().__init__(head.status, head.headers)
-        self.node = node
-        self.connection = connection
-
-
-class _OtherCluster(ConnectionError):
-    pass
-
-
-class _NoResponse(EddyError):
-    def __init__(self, node: Node, cause: OSError, sent: bool):
-        self.sent = sent  # whether the node may have received the whole request
-        self.untrusted = isinstance(cause, ssl.SSLCertVerificationError)
-        advice = "does `tls` trust the cluster's CA?" if self.untrusted else "is a node running there?"
-        if isinstance(cause, _OtherCluster):
-            advice = "check the addresses"
-        super().__init__("unavailable", f"{node.address}: {str(cause) or type(cause).__name__} ({advice})")
-
-
-class Node:
-    """One address, its recent failures, and the idle connections to it."""
-
-    def __init__(self, address: str, tls: ssl.SSLContext | None, runtime: Runtime, pin: ClusterPin):
-        parts = urllib.parse.urlsplit("//" + address)
-        if not parts.hostname or parts.path:
-            raise ValueError(f"{address!r} is not an address: give HOST or HOST:PORT")
-        self.address = address
-        self._host, self._port = parts.hostname, parts.port or PORT
-        self._authority = f"[{self._host}]:{self._port}" if ":" in self._host else f"{self._host.encode('idna').decode()}:{self._port}"
-        self._tls = tls
-        self._runtime = runtime
-        self._pin = pin
-        # No lock, because a thread that held one at a fork would never release it in the child.
-        self._idle: collections.deque[Connection] = collections.deque()
-        self._failures = 0
-        self._down_until = 0.0
-
-    def is_down(self) -> bool:
-        return self._down_until > time.monotonic()
-
-    def failed(self) -> None:
-        """The node is tried last for a while, longer after each failure, so that a hung node delays few requests."""
-        self._failures += 1
-        self._down_until = time.monotonic() + min(_DOWN_MAX_SECONDS, 0.5 * 2 ** min(self._failures, 10))
-
-    def close(self) -> None:
-        for connection in self._take_idle():
-            connection.close()
-
-    async def exchange(self, request: Request, limit: Limit) -> Response:
-        message = self._encode(request)
-        sent = False
-        try:
-            with contextlib.ExitStack() as unless_kept:
-                connection = await self._connection(limit)
-                unless_kept.callback(connection.close)
-                # A node refuses an oversized request before it has read all of it, and its response says why.
-                with contextlib.suppress(ConnectionError, ssl.SSLError):
-                    await connection.send(message, limit)
-                    sent = True
-                silence = limit.silence * (_ONCE_PATIENCE if request.once else 1) + len(request.body) / _BYTES_PER_SECOND
-                response = await connection.read_head(Limit(silence, limit.deadline))
-                if request.streams and response.status == 200:
-                    unless_kept.pop_all()
-                    return Stream(response, self, connection)
-                response.body = await connection.read_body(limit)
-                if sent and len(self._idle) < _IDLE_CONNECTIONS_MAX:
-                    unless_kept.pop_all()
-                    self._idle.append(connection)
-        except OSError as error:
-            self.failed()
-            raise _NoResponse(self, error, sent) from error
-        self._failures, self._down_until = 0, 0.0
-        return response
-
-    def _encode(self, request: Request) -> bytes:
-        headers = {"Host": self._authority, **request.headers}
-        if request.method in ("PUT", "POST"):
-            headers["Content-Length"] = str(len(request.body))
-        for name, text in headers.items():
-            if not isinstance(text, str):
-                raise TypeError(f"{name} must be the str that the client returned, not {type(text).__name__}")
-            # Contexts and session tokens often come back from a browser.
-            if not (text.isascii() and text.isprintable()) and not _metadata.is_header(name):
-                raise EddyError("invalid-argument", f"{name} has a character that no token has: pass the token unchanged")
-        lines = [f"{request.method} {request.target} HTTP/1.1", *(f"{name}: {text}" for name, text in headers.items()), "", ""]
-        return "\r\n".join(lines).encode() + request.body
-
-    def _take_idle(self) -> Iterator[Connection]:
-        with contextlib.suppress(IndexError):
-            while True:
-                yield self._idle.pop()
-
-    async def _connection(self, limit: Limit) -> Connection:
-        for connection in self._take_idle():
-            if connection.is_reusable():
-                return connection
-            connection.close()
-        with contextlib.ExitStack() as unless_kept:
-            connection = await Connection.open(self._runtime, self._host, self._port, self._tls, limit)
-            unless_kept.callback(connection.close)
-            await connection.send(self._encode(Request("HEAD", _cluster_pin.PATH)), limit)
-            if not self._pin.admits(self.address, (await connection.read_head(limit)).headers):
-                raise _OtherCluster("the node belongs to another cluster than the node that answered first")
-            if connection.is_reusable():
-                unless_kept.pop_all()
-                return connection
-        # Some proxies allow only one request on a connection.
-        return await Connection.open(self._runtime, self._host, self._port, self._tls, limit)
+    def _note_doubt(self, attempt: Attempt) -> None:
+        if self._request.writes:
+            self.maybe_stored = True
+            self._is_recognised &= attempt.was_upgraded
 
 
 class Cluster:
     """Safe for any number of threads and tasks."""
 
     def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | bool | None,
-                 timeout: float, attempt_timeout: float, regions: str | Sequence[str] | None):
+                 timeout: float, attempt_timeout: float, regions: str | Sequence[str] | None, connections: int):
         addresses, tls = read_addresses(nodes, tls)
         if isinstance(tls, bool):
             tls = ssl.create_default_context() if tls else None
@@ -211,17 +111,26 @@ class Cluster:
             raise TypeError("tls must be True or an ssl.SSLContext, such as ssl.create_default_context(cafile=FILE)")
         if not all(isinstance(text or "", str) for text in (user, password)):
             raise TypeError("user and password must be str")
+        if not isinstance(connections, int) or connections < 1:
+            raise ValueError("connections must be a whole number, and at least 1")
         self.runtime = runtime
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
+        self.heard_at = -math.inf  # when a node last responded
+        # Correctness does not depend on these turns, so a merge function that waits for another update cannot deadlock.
+        self.updates = Turns(runtime, 1, timeout)
+        self._connections = connections
+        self._requests = Turns(runtime, connections)
+        self._answered_at = -math.inf  # when a request last got its final response
+        self._write_ids = WriteIds()
         self._pin = ClusterPin(addresses)
         self._nodes = [Node(address, tls, runtime, self._pin) for address in addresses]
         if not self._nodes:
             raise ValueError("no node to talk to: give at least one")
         self._tls = tls
         self._named_regions = _region_names(regions)
-        # Each client prefers another node, which spreads the load.
         self._choice = RegionChoice(random.sample(range(len(self._nodes)), len(self._nodes)), self._named_regions)
+        self._turns = itertools.count()
         self._discovery_ends: float | None = None  # None before the first request
         login = f"{user or ''}:{password or ''}"
         self._login = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if user or password else {}
@@ -231,53 +140,67 @@ class Cluster:
             node.close()
 
     async def send(self, request: Request) -> Response:
-        """The first response that a retry would not change. If a write gets an error or raises one, nothing was stored,
-        unless the error is UnknownOutcome."""
+        """The first response of a node that a retry would not change. If a write gets an error or raises one, nothing was
+        stored, unless the error is UnknownOutcome."""
         request = dataclasses.replace(request, headers={**self._login, **request.headers})
+        check_headers(request)
+        queued_at = time.monotonic()
+        async with self._requests.take():
+            # A queue that moves may be long. During an outage, its requests must not each wait for a timeout of their own.
+            if time.monotonic() > max(queued_at, self._answered_at) + self.timeout:
+                raise EddyError("unavailable", "nothing sent: no node answered while the request waited for a connection")
+            with self._write_ids.next() if request.writes else contextlib.nullcontext() as write_id:
+                response = await self._try_nodes(request, _Attempts(request, write_id, len(self._nodes)))
+            self._answered_at = time.monotonic()
+            return response
+
+    async def _try_nodes(self, request: Request, attempts: _Attempts) -> Response:
         limit = Limit(self.attempt_timeout, time.monotonic() + self.timeout)
         await self._discover()
-        maybe_stored = False
         previous = 0  # the node of the last attempt
-        failure = EddyError("unavailable", "no node could be tried in time")
-        distrust: EddyError | None = None  # a refused certificate, which a node that is down must not hide
+
+        def may_take(index: int) -> bool:
+            # Another region could not recognise the write.
+            return not attempts.maybe_stored or self._choice.share_region(previous, index)
+
         for pause in _backoff(limit.deadline):
             await self.pause(pause)
-            untrusted = 0
+            attempts.begin_round()
             no_primary: EddyError | None = None
-            chosen = self._choose()
-            # Another region could not recognise the write.
-            if maybe_stored and not (chosen := [index for index in chosen if self._choice.share_region(previous, index)]):
+            chosen = {self._nodes[index]: index for index in self._choose() if may_take(index)}
+            if attempts.maybe_stored and not chosen:
                 break
-            for index in sorted(chosen, key=lambda index: self._nodes[index].is_down()):
+            for node in in_turn(list(chosen), next(self._turns)):
                 if time.monotonic() >= limit.deadline:
                     break
-                if index not in self._choose() or (maybe_stored and not self._choice.share_region(previous, index)):
+                if chosen[node] not in self._choose() or not may_take(chosen[node]):
                     continue
-                previous = index
+                previous = chosen[node]
+                sent, attempt = attempts.next()
                 try:
-                    response = await self._exchange(index, request, limit)
-                except _NoResponse as lost:
-                    failure = EddyError(lost.code, str(lost))
-                    if lost.untrusted:
-                        distrust = failure
-                    elif distrust and not lost.sent:
-                        failure = distrust
-                    maybe_stored |= request.writes and lost.sent
-                    untrusted += lost.untrusted
+                    response = await self._exchange(previous, sent, limit, attempt)
+                except NoResponse as lost:
+                    attempts.note_silence(attempt, lost)
                 else:
-                    if response.status < (400 if maybe_stored else 500):
+                    if attempts.is_final(response):
                         return response
-                    failure = error_of(response)
+                    attempts.note_error(attempt, response)
                     if NO_PRIMARY in response.headers:
-                        no_primary = failure
-                    maybe_stored |= request.writes and failure.code in MAY_BE_STORED
-                # A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
-                if failure.code not in WORTH_RETRYING or (maybe_stored and request.once) or untrusted == len(self._nodes):
-                    raise _final_error(failure, maybe_stored)
+                        no_primary = attempts.failure
+                if attempts.is_hopeless():
+                    raise attempts.error()
             # No node is on the side of the key's primary replicas, and waiting for them is not worth it.
-            if no_primary:
-                raise _final_error(no_primary, maybe_stored)
-        raise _final_error(failure, maybe_stored)
+            if no_primary or (request.one_round and chosen):
+                attempts.failure = no_primary or attempts.failure
+                break
+        raise attempts.error()
+
+    async def is_upgraded(self) -> bool:
+        """Whether no node is of version 0.6. The first call may have to ask."""
+        if not self._pin.is_upgraded and self.heard_at == -math.inf:
+            with contextlib.suppress(EddyError):
+                await self.send(Request("GET", "/livez", one_round=True))
+        return self._pin.is_upgraded
 
     def pauses(self, attempts: int | None = None) -> Iterator[float]:
         """The pause before each attempt: none before the first, and then random and growing ones until the timeout."""
@@ -287,17 +210,24 @@ class Cluster:
         if seconds:
             await self.runtime.sleep(seconds)
 
-    async def _exchange(self, index: int, request: Request, limit: Limit) -> Response:
+    async def _exchange(self, index: int, request: Request, limit: Limit, attempt: Attempt) -> Response:
         began = time.monotonic()
         try:
-            response = await self._nodes[index].exchange(request, limit)
-        except _NoResponse:
+            response = await self._nodes[index].exchange(request, limit, attempt)
+        except NoResponse:
             self._choice.note_silence(index, began, time.monotonic())
             raise
+        self.heard_at = time.monotonic()
+        assert attempt.host
         if _is_answer(response):
-            self._choice.note_answer(index, time.monotonic())
+            attempt.host.answered()
+            self._choice.note_answer(index, self.heard_at)
         else:
-            self._choice.note_silence(index, began, time.monotonic())
+            attempt.host.failed()
+            self._choice.note_silence(index, began, self.heard_at)
+        hosts = [host for node in self._nodes for host in node.hosts]
+        if sum(len(host.idle) for host in hosts) > self._connections:
+            max(hosts, key=lambda host: len(host.idle)).close(1)
         return response
 
     async def _discover(self) -> None:
@@ -349,8 +279,8 @@ class Cluster:
 
     async def _probe(self, index: int, node: Node, seconds: float) -> None:
         began = time.monotonic()
-        with contextlib.suppress(_NoResponse):
-            response = await node.exchange(Request("GET", _region_report.PATH), Limit(seconds, began + seconds))
+        with contextlib.suppress(NoResponse):
+            response = await node.exchange(Request("GET", _region_report.PATH, probes=True), Limit(seconds, began + seconds), Attempt())
             if _is_answer(response):
                 report = _region_report.report_from_metrics(response.body.decode("utf-8", "replace"))
                 return self._choice.note_report(index, report, time.monotonic())
@@ -379,7 +309,3 @@ def _backoff(deadline: float) -> Iterator[float]:
     while time.monotonic() + longest < deadline:
         yield longest * random.uniform(0.1, 1.0)
         longest = min(2 * longest, _BACKOFF_MAX_SECONDS)
-
-
-def _final_error(failure: EddyError, maybe_stored: bool) -> EddyError:
-    return UnknownOutcome("unknown-outcome", f"the write may be stored; {failure}") if maybe_stored else failure

@@ -8,7 +8,7 @@ import os
 import socket
 import ssl
 import time
-from typing import Callable, TypeVar
+from typing import Any, Callable, TypeVar
 
 from ._runtime import Runtime, is_ready
 
@@ -51,21 +51,15 @@ class Connection:
         self._keep_alive = False
 
     @classmethod
-    async def open(cls, runtime: Runtime, host: str, port: int, tls: ssl.SSLContext | None, limit: Limit) -> Connection:
-        failure = OSError("the name has no address")
-        for family, kind, protocol, _, address in await runtime.resolve(host, port, limit.seconds()):
-            try:
-                with contextlib.ExitStack() as on_failure:
-                    connection = cls(runtime, socket.socket(family, kind, protocol))
-                    on_failure.callback(connection.close)
-                    await connection._connect(address, host, tls, limit)
-                    on_failure.pop_all()
-                return connection
-            except ssl.SSLError:
-                raise
-            except OSError as error:
-                failure = error
-        raise failure
+    async def open(cls, runtime: Runtime, found: tuple[Any, ...], name: str, tls: ssl.SSLContext | None, limit: Limit) -> Connection:
+        """`found` is one result of getaddrinfo for `name`."""
+        family, kind, protocol, _, address = found
+        with contextlib.ExitStack() as on_failure:
+            connection = cls(runtime, socket.socket(family, kind, protocol))
+            on_failure.callback(connection.close)
+            await connection._connect(address, name, tls, limit)
+            on_failure.pop_all()
+        return connection
 
     def close(self) -> None:
         """Sends nothing, so in a forked child it leaves the parent's connection working."""

@@ -34,7 +34,7 @@ class Conflict(EddyError):
 
 
 class BatchError(EddyError):
-    """Part of a batch failed. `results` has a result or an EddyError for each key, with the code "skipped" if it was not tried.
+    """Part of a batch failed. `results` has a result or an EddyError for each key, with the code "skipped" if no node responded.
 
     `code` is "unknown-outcome" if that is the code of any key, and otherwise the code of the first key that failed."""
 

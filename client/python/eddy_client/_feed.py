@@ -9,10 +9,14 @@ import math
 import time
 from typing import Any, Literal
 
-from ._cluster import WORTH_RETRYING, Cluster, Data, Request, Stream, error_of, quote, target
+from ._cluster import WORTH_RETRYING, Cluster
 from ._connection import Limit
+from ._entry import Entry, bytes_in, entry_from_json
 from ._errors import EddyError, error_from_json
-from ._keys import AsyncKeys, Entry, bytes_in, entry_from_json
+from ._keys import AsyncKeys
+from ._node import Stream
+from ._replies import error_of
+from ._request import Data, Request, quote, target
 
 # A node sends something at least this often.
 HEARTBEAT_SECONDS = 10.0
@@ -28,6 +32,7 @@ class Change:
     # The key's current state, without values if it was deleted. None for the other kinds, and for a collection that is too
     # large to be read over HTTP.
     entry: Entry | None = None
+    sort: bytes | None = None  # of a row
 
 
 class AsyncChangeFeed:
@@ -36,20 +41,22 @@ class AsyncChangeFeed:
     An error or a cancellation skips nothing, and the next call continues. Save `position` after you have processed a change,
     and pass it as `since` to resume in another process."""
 
-    def __init__(self, cluster: Cluster, bucket: str, prefix: Data | None, key: Data | None, since: str | None):
+    def __init__(self, cluster: Cluster, bucket: str, prefix: Data | None, key: Data | None, since: str | None, rows: bool):
         self._cluster = cluster
-        self._bucket, self._prefix, self._key = bucket, prefix, key
+        self._bucket, self._prefix, self._key, self._rows = bucket, prefix, key, rows
         self._position = since
         self._stream: Stream | None = None
         self._heard_at = 0.0
         self._unparsed = b""
         self._events: collections.deque[dict[str, str]] = collections.deque()  # received, and not yet delivered
+        self._is_listing = False
         self._reading = False
         self._closed = False
 
     @property
     def position(self) -> str:
-        return self._position or ""
+        # A reader that resumed in the middle of a listing would take the rest for all keys.
+        return "0" if self._is_listing else self._position or ""
 
     async def poll(self, timeout: float | None = None) -> Change | None:
         """The next change, or None after `timeout` seconds or close(). Failing over to another node can take longer."""
@@ -122,7 +129,8 @@ class AsyncChangeFeed:
                 self._disconnect()
 
     async def _connect(self) -> Stream:
-        where = target(f"/changes/{quote(self._bucket)}", prefix=self._prefix or None, key=self._key, since=self._position or None)
+        where = target(f"/changes/{quote(self._bucket)}", prefix=self._prefix or None, key=self._key, since=self._position or None,
+                       rows=self._rows or None)
         response = await self._cluster.send(Request("GET", where, streams=True))
         if not isinstance(response, Stream):
             raise error_of(response)
@@ -136,7 +144,7 @@ class AsyncChangeFeed:
 
     async def _leave_node(self) -> None:
         if self._stream:
-            self._stream.node.failed()
+            self._stream.host.failed()
         self._disconnect()
         await self._cluster.pause(_RECONNECT_PAUSE_SECONDS)
 
@@ -152,10 +160,13 @@ class AsyncChangeFeed:
         change = None
         if kind in ("listing", "listed"):
             change = Change("listing" if kind == "listing" else "listed")
+            self._is_listing = kind == "listing"
         elif kind is None and "data" in event:
             shown = json.loads(event["data"])
+            if "siblings" not in shown:
+                raise EddyError("unsupported", "this client cannot follow a table: read its stream with an AWS SDK")
             key = bytes_in(shown, "key") or b""
-            change = Change("changed", key, entry_from_json(shown) or await self._read_large(key, shown))
+            change = Change("changed", key, entry_from_json(shown) or await self._read_large(key, shown), bytes_in(shown, "sort"))
         # Only now, so that a failed read leaves the event for the next call.
         self._events.popleft()
         self._position = event.get("id", self._position)
@@ -167,9 +178,9 @@ class AsyncChangeFeed:
         return change
 
     async def _read_large(self, key: bytes, shown: dict[str, Any]) -> Entry | None:
-        keys = AsyncKeys(self._cluster)
+        keys, sort = AsyncKeys(self._cluster), bytes_in(shown, "sort")
         try:
-            entry = await keys.get(self._bucket, key)
+            entry = await keys.get(self._bucket, key, sort=sort)
             if entry.version == shown.get("version"):
                 return entry
             # The entry is newer than the event, or older because the bucket's read quorum is smaller than the feed's.
@@ -177,7 +188,7 @@ class AsyncChangeFeed:
             if response.status != 200:
                 raise error_of(response)
             r = json.loads(response.body).get("r")
-            return await keys.get(self._bucket, key, r=r, sloppy=None if r is None else False)
+            return await keys.get(self._bucket, key, sort=sort, r=r, sloppy=None if r is None else False)
         except EddyError as error:
             if error.code != "too-large":
                 raise

@@ -6,17 +6,16 @@ import base64
 import dataclasses
 import enum
 import inspect
-import json
-import math
-import numbers
 import time
-import warnings
 from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
-from . import _metadata
-from ._cluster import NO_PRIMARY, Cluster, Data, Request, error_of, quote, target, to_bytes
+from . import _batch, _frames, _metadata
+from ._cluster import NO_PRIMARY, WORTH_RETRYING, Cluster
 from ._connection import Response
+from ._entry import Entry, Sibling, Written, entry_from_json, entry_from_value, version_of
 from ._errors import BatchError, Conflict, EddyError
+from ._replies import error_of
+from ._request import Data, Request, Terms, milliseconds, quote, target, term_parameters, to_bytes
 
 
 class Deletion(enum.Enum):
@@ -27,67 +26,11 @@ DELETE = Deletion.DELETE  # what a merge function returns to delete the key
 
 T = TypeVar("T")
 Key = TypeVar("Key", bound=Data)
-Merge = Callable[[Tuple[bytes, ...]], Union[Data, Deletion, None, Awaitable[Union[Data, Deletion, None]]]]
+Merge = Callable[[Tuple[bytes, ...]], Union[Data, Deletion, Awaitable[Union[Data, Deletion]]]]
 Quorum = Union[int, Literal["one", "quorum", "all"]]
 
 ATTEMPTS = 64
 CONCURRENCY = 16
-_TTL_MAX_SECONDS = 100 * 365 * 24 * 3600
-
-
-@dataclasses.dataclass(frozen=True)
-class Entry:
-    """The state of a key."""
-
-    values: tuple[bytes, ...]  # distinct, oldest first; empty if the key does not exist
-    context: str | None  # for the write that replaces these values
-    version: str | None  # for a conditional write
-    type: str = "string"  # or that of a Redis collection, such as "hash", whose value is JSON
-    expires_at_ms: int | None = None  # when the last of the values expires, in Unix milliseconds; None: never
-    no_primary: bool = False  # only fallback nodes answered, so the key may hold other values too
-    # In a bucket with the property `metadata`: those of the last of the values that has any. Names are in lower case.
-    content_type: str | None = None
-    metadata: Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
-
-    @property
-    def value(self) -> bytes | None:
-        """The only value, or None if the key does not exist. Raises an EddyError with the code "siblings" if there are several."""
-        if len(self.values) > 1:
-            raise EddyError("siblings", f"there are {len(self.values)} values, written at the same time: merge `values`, and write the "
-                            "result with `context`, as Client.update does")
-        return self.values[0] if self.values else None
-
-
-def bytes_in(fields: Mapping[str, Any], name: str) -> bytes | None:
-    """A field that the node sends as text, or in Base64 if it is binary."""
-    if name + "_base64" in fields:
-        return base64.b64decode(fields[name + "_base64"])
-    return str(fields[name]).encode() if name in fields else None
-
-
-def entry_from_json(shown: Mapping[str, Any]) -> Entry | None:
-    """None if the node left out the values because of their size."""
-    siblings = sorted(shown["siblings"], key=lambda sibling: (sibling["written_ms"], sibling["dot"]))
-    context, version = shown["context"] or None, shown.get("version")
-    expiries = [sibling.get("expires_at_ms") for sibling in siblings]
-    expires_at_ms = None if None in expiries else max(expiries, default=None)
-    if siblings and "type" in siblings[0]:
-        collection = json.dumps(siblings[0]["value"], ensure_ascii=False, separators=(",", ":"))
-        return Entry((collection.encode() + b"\n",), context, version, siblings[0]["type"], expires_at_ms)
-    values = [value for sibling in siblings if (value := bytes_in(sibling, "value")) is not None]
-    if len(values) < len(siblings):
-        return None
-    # A write that was retried may be stored twice.
-    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version, expires_at_ms=expires_at_ms,
-                 **_metadata.from_siblings(siblings))
-
-
-def milliseconds(seconds: float) -> int:
-    if isinstance(seconds, bool) or not isinstance(seconds, numbers.Number):
-        raise TypeError(f"ttl must be a number of seconds, not {type(seconds).__name__}")
-    if not 0 < seconds < math.inf:
-        raise ValueError("ttl must be positive and finite; pass None for no expiry")
-    return max(1, round(seconds * 1000))
 
 
 async def resolved(result: T | Awaitable[T]) -> T:
@@ -97,124 +40,149 @@ async def resolved(result: T | Awaitable[T]) -> T:
 class AsyncKeys:
     """`r`, `pr`, `w`, `pw` and `sloppy` override the bucket's quorums for one operation. Linearizable buckets refuse them.
 
-    A quorum is a number of replicas, "one", "quorum" (a majority) or "all"."""
+    A quorum is a number of replicas, "one", "quorum" (a majority) or "all". With `sort`, an operation is about the key's row
+    with that sort key."""
 
     def __init__(self, cluster: Cluster):
         self._cluster = cluster
 
-    async def get(self, bucket: str, key: Data, *, r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> Entry:
+    async def get(self, bucket: str, key: Data, *, sort: Data | None = None,
+                  r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> Entry:
         """Reads a key. The entry has no values if the key does not exist."""
-        return (await self._read(_path(bucket, key), {}, r, pr, sloppy))[0]
+        return (await self._read(key_path(bucket, key, sort), {}, r, pr, sloppy))[0]
 
     async def put(self, bucket: str, key: Data, value: Data, *, context: str | None = None, ttl: float | None = None,
                   expires_at_ms: int | None = None, if_version: str | None = None, if_absent: bool = False,
                   content_type: str | None = None, metadata: Mapping[str, str] | None = None,
-                  w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
+                  sort: Data | None = None, index: Terms | None = None,
+                  w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> Written | None:
         """Replaces the values that `context` has seen, and returns the context for the next write. `ttl` is in seconds.
 
         Without a context the value becomes a sibling, or replaces the others in a last-writer-wins bucket. With `if_version`
-        (of an Entry) or `if_absent`, it raises Conflict if another client has written since. In place of `ttl`, the
-        `expires_at_ms` of an Entry keeps the key's expiry. `content_type` and `metadata` need a bucket with the property
-        `metadata`."""
+        (of an Entry) or `if_absent`, it raises Conflict if another client has written since, and the result also has
+        the new `version`. In place of `ttl`, the `expires_at_ms` of an Entry keeps the key's expiry. `index` has the value's
+        terms for find(), such as {"email": address}."""
         if expires_at_ms is not None:
             if ttl is not None:
                 raise ValueError("give ttl or expires_at_ms, not both")
             if isinstance(expires_at_ms, bool) or not isinstance(expires_at_ms, int):
                 raise TypeError(f"expires_at_ms must be an int, not {type(expires_at_ms).__name__}")
-            # For a node of version 0.5, which ignores the exact time. It takes at most a hundred years.
-            ttl = min(max(expires_at_ms / 1000 - time.time(), 0.001), _TTL_MAX_SECONDS)
         headers = _metadata.to_headers(content_type, metadata)
-        where = target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms",
+        where = target(key_path(bucket, key, sort), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms",
                        metadata=True if headers else None)
+        if terms := term_parameters(index):
+            where += terms if "?" in where else "?" + terms[1:]
         return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent, expires_at_ms, headers)
 
     async def delete(self, bucket: str, key: Data, *, context: str | None = None, if_version: str | None = None,
-                     w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
-        """Deletes the values that `context` has seen, or without a context all values."""
-        return await self._write("DELETE", target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy), b"", context, if_version, False)
+                     sort: Data | None = None,
+                     w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> Written | None:
+        """Deletes the values that `context` has seen, or without a context all values. The key's rows stay."""
+        return await self._write("DELETE", target(key_path(bucket, key, sort), w=w, pw=pw, sloppy=sloppy), b"", context, if_version, False)
 
     async def update(self, bucket: str, key: Data, merge: Merge, *, ttl: float | None = None, keep_expiry: bool = True,
                      attempts: int = ATTEMPTS, on_no_primary: Callable[[], object] | None = None,
+                     sort: Data | None = None, index: Terms | Callable[[bytes], Terms] | None = None,
                      r: Quorum | None = None, pr: Quorum | None = None, w: Quorum | None = None, pw: Quorum | None = None,
-                     sloppy: bool | None = None) -> str | None:
+                     sloppy: bool | None = None) -> Written | None:
         """Reads a key, passes all its values to `merge`, and writes the result. DELETE deletes the key.
 
-        None deletes it too, with a warning, because a function that lacks its `return` gives None. The key keeps the expiry that
-        was read, unless `ttl` gives another or `keep_expiry` is False. It keeps its content type and metadata too.
+        None is a TypeError, because a function that lacks its `return` gives None. A Redis collection is refused. The key keeps
+        the expiry that was read, unless `ttl` gives another or `keep_expiry` is False. A result that equals a sibling keeps that
+        one's content type and metadata, and any other gets those of the Entry. Likewise it keeps that one's terms, or those of all
+        siblings, unless `index` gives others or computes them from the result. A client's updates of one key run in turn.
 
         A concurrent write is not lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the
         update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout.
 
         If no primary replica can be reached, a bucket with siblings gives `merge` what the fallback nodes know, which may be
         nothing, and the result becomes a sibling. `on_no_primary` is called before that, and may raise to prevent it."""
-        for pause in self._cluster.pauses(attempts):
-            await self._cluster.pause(pause)
-            entry, is_blind = await self._read(_path(bucket, key), {"X-Eddy-For-Update": "true" if w is None else f"w={w}"}, r, pr, sloppy)
-            if entry.no_primary and on_no_primary:
-                await resolved(on_no_primary())
-            merged: Data | Deletion | None = await resolved(merge(entry.values))
-            if merged is None and entry.values:
-                warnings.warn(f"the merge function {getattr(merge, '__qualname__', merge)} returned None, which deletes the key: return "
-                              "the new value, or eddy_client.DELETE if you mean to delete it", RuntimeWarning, stacklevel=2)
-            expires_at_ms = entry.expires_at_ms if keep_expiry and ttl is None else None
-            try:
-                if merged is not None and not isinstance(merged, Deletion):
-                    return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, expires_at_ms=expires_at_ms,
-                                          content_type=entry.content_type, metadata=entry.metadata, w=w, pw=pw, sloppy=sloppy)
-                if is_blind:
-                    raise EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it "
-                                    "holds; start them, or try again")
-                # A delete without a context would remove values that were written after the read.
-                return entry.context and await self.delete(bucket, key, context=entry.context, w=w, pw=pw, sloppy=sloppy)
-            except Conflict as error:
-                conflict = error
-        raise conflict
+        path, for_update = key_path(bucket, key, sort), {"X-Eddy-For-Update": "true" if w is None else f"w={w}"}
+        async with self._cluster.updates.take(path):
+            for pause in self._cluster.pauses(attempts):
+                await self._cluster.pause(pause)
+                entry, is_blind = await self._read(path, for_update, r, pr, sloppy)
+                merged = await _merge(entry, merge, on_no_primary)
+                try:
+                    if not isinstance(merged, Deletion):
+                        described = _description_of(merged, entry)
+                        terms = _terms_of(described) if index is None else index(merged) if callable(index) else index
+                        return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, sort=sort, index=terms,
+                                              expires_at_ms=entry.expires_at_ms if keep_expiry and ttl is None else None,
+                                              content_type=described.content_type, metadata=described.metadata, w=w, pw=pw, sloppy=sloppy)
+                    if is_blind:
+                        raise EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it "
+                                        "holds; start them, or try again")
+                    # A delete without a context would remove values that were written after the read.
+                    if not entry.context:
+                        return None
+                    return await self.delete(bucket, key, context=entry.context, sort=sort, w=w, pw=pw, sloppy=sloppy)
+                except EddyError as error:
+                    # At the limit of siblings, a write succeeds only if it has read some of them.
+                    if not isinstance(error, Conflict) and not (error.code == "too-large" and "siblings" in str(error)):
+                        raise
+                    refusal = error
+            raise refusal
+
+    async def batch(self, bucket: str, operations: Iterable[_batch.Operation], *, concurrency: int = CONCURRENCY) -> list[Any]:
+        """Runs gets, puts and deletes together, not atomically, and returns their results in order. Raises BatchError if any fails.
+
+        An operation has the method's name and arguments: {"op": "put", "key": "ann", "sort": "7", "value": "hi"}. `concurrency`
+        limits the operations that need requests of their own: those that are retried, and all while a node is of version 0.6."""
+        if concurrency < 1:
+            raise ValueError("concurrency must be at least 1")
+        listed = list(operations)
+        _batch.check(listed)
+        is_batched = listed and not bucket.startswith("table:") and await self._cluster.is_upgraded()
+        results = await _batch.run(self._send, bucket, listed) if is_batched else [NotImplemented] * len(listed)
+        await self._run_singly(bucket, listed, results, concurrency)
+        if any(isinstance(result, EddyError) for result in results):
+            raise BatchError(results)
+        return results
 
     async def get_many(self, bucket: str, keys: Iterable[Data], *, concurrency: int = CONCURRENCY,
                        r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> list[Entry]:
-        """Reads keys concurrently, not atomically, and returns their entries in order. Raises BatchError if any read fails."""
-        return await self._batch(_key_list(keys), concurrency, lambda key: self.get(bucket, key, r=r, pr=pr, sloppy=sloppy))
+        """A batch that reads keys."""
+        shared = _given(op="get", r=r, pr=pr, sloppy=sloppy)
+        return await self.batch(bucket, [{"key": key, **shared} for key in _key_list(keys)], concurrency=concurrency)
 
     async def put_many(self, bucket: str, values: Mapping[Key, Data], *, contexts: Mapping[Key, str | None] | None = None,
                        ttl: float | None = None, concurrency: int = CONCURRENCY,
-                       w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[str | None]:
-        """Writes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any write fails."""
-        known = contexts or {}
-        return await self._batch([(key, to_bytes(value)) for key, value in values.items()], concurrency,
-                                 lambda pair: self.put(bucket, *pair, context=known.get(pair[0]), ttl=ttl, w=w, pw=pw, sloppy=sloppy))
+                       w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
+        """A batch that writes keys."""
+        known, shared = contexts or {}, _given(op="put", ttl=ttl, w=w, pw=pw, sloppy=sloppy)
+        return await self.batch(bucket, [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()],
+                                concurrency=concurrency)
 
     async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
                           concurrency: int = CONCURRENCY,
-                          w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[str | None]:
-        """Deletes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any delete fails."""
-        known = contexts or {}
-        return await self._batch(_key_list(keys), concurrency,
-                                 lambda key: self.delete(bucket, key, context=known.get(key), w=w, pw=pw, sloppy=sloppy))
+                          w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
+        """A batch that deletes keys."""
+        known, shared = contexts or {}, _given(op="delete", w=w, pw=pw, sloppy=sloppy)
+        return await self.batch(bucket, [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)], concurrency=concurrency)
 
     async def _read(self, path: str, headers: dict[str, str], r: Quorum | None, pr: Quorum | None,
                     sloppy: bool | None) -> tuple[Entry, bool]:
         """Also returns whether the read was blind: answered only because `headers` say that an update follows."""
         for pause in self._cluster.pauses():
             await self._cluster.pause(pause)
-            response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy), headers))
-            context = response.headers.get("x-eddy-context")
-            if response.status == 200:
-                expiry = response.headers.get("x-eddy-expires-at-ms")
-                entry: Entry | None = Entry((response.body,), context, _version_of(response),
-                                            response.headers.get("x-eddy-type") or "string", int(expiry) if expiry else None,
-                                            **_metadata.from_headers(response.headers))
+            response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy), {**headers, **_frames.ACCEPT}))
+            if response.status == 200 and not _frames.is_framed(response):
+                entry: Entry | None = entry_from_value(response)
             elif response.status == 404:
-                entry = Entry((), context, None)
-            elif response.status == 409:
-                shown = json.loads(response.body)
+                entry = Entry((), response.headers.get("x-eddy-context"), None)
+            elif response.status in (200, 409):
+                shown, frames = _frames.decode(response)
                 for sibling in shown["siblings"]:
-                    if "value" not in sibling and "value_base64" not in sibling:
+                    if "value_frame" not in sibling and "value" not in sibling and "value_base64" not in sibling:
                         await self._fetch_value(sibling, target(path, r=r, pr=pr, sloppy=sloppy, dot=sibling["dot"]), headers)
-                entry = entry_from_json(shown)
+                entry = entry_from_json(shown, frames)
             else:
                 raise error_of(response)
             if entry:
-                return dataclasses.replace(entry, no_primary=NO_PRIMARY in response.headers), "x-eddy-blind" in response.headers
+                if NO_PRIMARY in response.headers:
+                    entry = dataclasses.replace(entry, no_primary=True)
+                return entry, "x-eddy-blind" in response.headers
         raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
 
     async def _send(self, request: Request) -> Response:
@@ -229,47 +197,92 @@ class AsyncKeys:
             raise error_of(response)
 
     async def _write(self, method: str, where: str, body: bytes, context: str | None, if_version: str | None,
-                     if_absent: bool, expires_at_ms: int | None = None, metadata: Mapping[str, str] | None = None) -> str | None:
+                     if_absent: bool, expires_at_ms: int | None = None, metadata: Mapping[str, str] | None = None) -> Written | None:
         headers = dict(metadata or {})
         if expires_at_ms is not None:
             headers["X-Eddy-Expires-At-Ms"] = str(expires_at_ms)
-        if context:
+        is_conditional = if_absent or if_version is not None
+        # A linearizable bucket refuses an empty context, which would otherwise turn into a write without a condition.
+        if context or (context is not None and not is_conditional):
             headers["X-Eddy-Context"] = context
         if if_version is not None:
             headers["If-Match"] = f'"{if_version}"'
         if if_absent:
             headers["If-None-Match"] = "*"
-        response = await self._send(Request(method, where, headers, body, writes=True, once=if_absent or if_version is not None))
+        response = await self._send(Request(method, where, headers, body, writes=True, once=is_conditional))
         if response.status in (200, 204):
-            return response.headers.get("x-eddy-context")
+            written = Written(response.headers.get("x-eddy-context", ""))
+            written.version = version_of(response)
+            return written if written or is_conditional else None
         if response.status == 412:
-            raise Conflict("the key has changed since it was read: read it again", _version_of(response))
+            raise Conflict("the key has changed since it was read: read it again", version_of(response))
         raise error_of(response)
 
-    async def _batch(self, items: Sequence[Any], concurrency: int, operation: Callable[[Any], Awaitable[T]]) -> list[T]:
-        """Starts nothing after the first failure, because during an outage every further key would wait for its own timeout."""
-        if concurrency < 1:
-            raise ValueError("concurrency must be at least 1")
-        results: list[Any] = [EddyError("skipped", "not tried, because another key of the batch had failed")] * len(items)
-        indexes = iter(range(len(items)))
-        failed = False
+    async def _run_singly(self, bucket: str, operations: Sequence[_batch.Operation], results: list[Any], concurrency: int) -> None:
+        """Fills in the results that are NotImplemented. It tries every key while any node responds. Once a key has used up its
+        timeout, the others go to each node only once."""
+        places = [place for place, result in enumerate(results) if result is NotImplemented]
+        for place in places:
+            results[place] = EddyError("skipped", "not tried, because no node responded")
+        waiting = iter(places)
+        keys, is_over = self, False
 
         async def work() -> None:
-            nonlocal failed
-            while not failed and (index := next(indexes, None)) is not None:
+            nonlocal keys, is_over
+            while not is_over and (place := next(waiting, None)) is not None:
+                began, arguments = time.monotonic(), dict(operations[place])
                 try:
-                    results[index] = await operation(items[index])
+                    results[place] = await getattr(keys, arguments.pop("op"))(bucket, **arguments)
                 except EddyError as error:
-                    results[index], failed = error, True
+                    results[place] = error
+                    if error.code in WORTH_RETRYING:
+                        is_over |= self._cluster.heard_at < began
+                        keys = _OneRound(self)
                 except BaseException:
-                    failed = True
+                    is_over = True
                     raise
 
-        if items:
-            await self._cluster.runtime.run_workers(work, min(concurrency, len(items)))
-        if failed:
-            raise BatchError(results)
-        return results
+        if places:
+            await self._cluster.runtime.run_workers(work, min(concurrency, len(places)))
+
+
+class _OneRound(AsyncKeys):
+    def __init__(self, keys: AsyncKeys):
+        super().__init__(keys._cluster)
+        self._keys = keys
+
+    async def _send(self, request: Request) -> Response:
+        return await self._keys._send(dataclasses.replace(request, one_round=True))
+
+
+async def _merge(entry: Entry, merge: Merge, on_no_primary: Callable[[], object] | None) -> bytes | Deletion:
+    if entry.type != "string":
+        raise EddyError("invalid-argument", f"nothing written: the key is a {entry.type}, which update would turn into a string; change it "
+                        "with command()")
+    if entry.no_primary and on_no_primary:
+        await resolved(on_no_primary())
+    merged: Data | Deletion | None = await resolved(merge(entry.values))
+    if merged is None:
+        raise TypeError(f"nothing written: the merge function {getattr(merge, '__qualname__', merge)} returned None; return the new "
+                        "value, or eddy_client.DELETE to delete the key")
+    return merged if isinstance(merged, Deletion) else to_bytes(merged)
+
+
+def _description_of(value: bytes, entry: Entry) -> Sibling | Entry:
+    """Has the content type and the metadata for the result of a merge."""
+    return next((sibling for sibling in reversed(entry.siblings) if sibling.value == value), entry)
+
+
+def _terms_of(described: Sibling | Entry) -> Terms:
+    terms: dict[str, list[str]] = {}
+    for sibling in described.siblings if isinstance(described, Entry) else [described]:
+        for name, own in sibling.index.items():
+            terms.setdefault(name, []).extend(own)
+    return terms
+
+
+def _given(**arguments: Any) -> dict[str, Any]:
+    return {name: value for name, value in arguments.items() if value is not None}
 
 
 def _key_list(keys: Iterable[T]) -> list[T]:
@@ -278,13 +291,10 @@ def _key_list(keys: Iterable[T]) -> list[T]:
     return list(keys)
 
 
-def _path(bucket: str, key: Data) -> str:
+def key_path(bucket: str, key: Data, sort: Data | None) -> str:
     # Without a key, the path would list the bucket.
     if not key:
         raise EddyError("invalid-argument", "a key cannot be empty")
-    return f"/kv/{quote(bucket)}/{quote(key)}"
-
-
-def _version_of(response: Response) -> str | None:
-    tag = response.headers.get("etag")
-    return tag.strip('"') if tag else None
+    if to_bytes(bucket).startswith(b"table:") and b"/" in to_bytes(key):
+        raise EddyError("invalid-argument", "this client cannot name the sort key of a table: use an AWS SDK")
+    return f"/kv/{quote(bucket)}/{quote(key)}" + ("" if sort is None else f"?sort={quote(sort)}")

@@ -28,16 +28,8 @@ def to_headers(content_type: str | None, metadata: Mapping[str, str] | None) -> 
 
 
 def from_headers(headers: Mapping[str, str]) -> dict[str, Any]:
-    """The two fields of an Entry."""
+    """The two fields of a Sibling."""
     texts = {name: text.encode("latin-1").decode(errors="replace") for name, text in headers.items() if is_header(name)}
     content_type = texts.pop("content-type", None)
     return {"content_type": content_type if "x-eddy-typed" in headers else None,
             "metadata": {name[len(_PREFIX):]: text for name, text in texts.items()}}
-
-
-def from_siblings(siblings: list[Mapping[str, Any]]) -> dict[str, Any]:
-    """Likewise, from the last of the siblings that has any."""
-    for sibling in reversed(siblings):
-        if fields := {name: sibling[name] for name in ("content_type", "metadata") if name in sibling}:
-            return fields
-    return {}

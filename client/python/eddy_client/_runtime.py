@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import contextlib
-import select
+import selectors
 import socket
 import threading
 import time
@@ -17,6 +17,16 @@ from typing import Any, AsyncContextManager, Callable, Coroutine, Protocol, Type
 
 T = TypeVar("T")
 Worker = Callable[[], Coroutine[Any, Any, None]]
+
+_WAIT_MAX_SECONDS = 2_000_000  # 31 bits of milliseconds
+
+
+class Signal(Protocol):
+    def set(self) -> None:
+        """From any thread."""
+
+    async def wait(self, seconds: float) -> bool:
+        """Returns whether it has been set."""
 
 
 class Runtime(Protocol):
@@ -33,6 +43,8 @@ class Runtime(Protocol):
 
     def lock(self) -> AsyncContextManager[Any]: ...
 
+    def signal(self) -> Signal: ...
+
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     try:
@@ -44,9 +56,37 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 def is_ready(sock: socket.socket, writable: bool, seconds: float) -> bool:
-    poller = select.poll()
-    poller.register(sock, select.POLLOUT if writable else select.POLLIN)
-    return bool(poller.poll(min(max(0.0, seconds) * 1000, 2**31 - 1)))
+    with selectors.DefaultSelector() as selector:
+        selector.register(sock, selectors.EVENT_WRITE if writable else selectors.EVENT_READ)
+        return bool(selector.select(min(max(0.0, seconds), _WAIT_MAX_SECONDS)))
+
+
+class _ThreadSignal:
+    def __init__(self) -> None:
+        self._event = threading.Event()
+
+    def set(self) -> None:
+        self._event.set()
+
+    async def wait(self, seconds: float) -> bool:
+        return self._event.wait(min(seconds, _WAIT_MAX_SECONDS))
+
+
+class _TaskSignal:
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._future: asyncio.Future[None] = self._loop.create_future()
+        self._is_set = False
+
+    def set(self) -> None:
+        if not self._is_set:
+            self._is_set = True
+            with contextlib.suppress(RuntimeError):  # the loop has been closed
+                self._loop.call_soon_threadsafe(self._future.set_result, None)
+
+    async def wait(self, seconds: float) -> bool:
+        await asyncio.wait([self._future], timeout=min(seconds, _WAIT_MAX_SECONDS))
+        return self._is_set
 
 
 class _ThreadLock:
@@ -69,12 +109,13 @@ class BlockingRuntime:
 
     async def resolve(self, host: str, port: int, seconds: float) -> list[Any]:
         with contextlib.suppress(socket.gaierror):
-            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+            # Eventlet's getaddrinfo has other names for its arguments.
+            return socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM, 0, socket.AI_NUMERICHOST)
         found: concurrent.futures.Future[list[Any]] = concurrent.futures.Future()
 
         def look_up() -> None:
             try:
-                found.set_result(socket.getaddrinfo(host, port, type=socket.SOCK_STREAM))
+                found.set_result(socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM))
             except OSError as error:
                 found.set_exception(error)
 
@@ -98,6 +139,9 @@ class BlockingRuntime:
 
     def lock(self) -> AsyncContextManager[Any]:
         return _ThreadLock()
+
+    def signal(self) -> Signal:
+        return _ThreadSignal()
 
 
 class AsyncioRuntime:
@@ -138,3 +182,6 @@ class AsyncioRuntime:
 
     def lock(self) -> AsyncContextManager[Any]:
         return asyncio.Lock()
+
+    def signal(self) -> Signal:
+        return _TaskSignal()

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import base64
 import json
-import numbers
-from typing import Any, cast
+from typing import Any
 
-from ._cluster import Cluster, Data, Request, error_of, to_bytes
+from ._cluster import Cluster
+from ._entry import Entry, answer_from_json, bytes_in
 from ._errors import Conflict, EddyError
-from ._keys import AsyncKeys, Entry, bytes_in, milliseconds
+from ._keys import AsyncKeys
+from ._replies import error_of
+from ._request import Data, Request, milliseconds, to_bytes, word_of
 
 
 class AsyncTransaction:
@@ -47,7 +49,7 @@ class AsyncTransaction:
     def command(self, bucket: str, key: Data, command: str, *arguments: Data | float) -> None:
         """Runs a single-key Redis command at the commit, such as command("bank", "bob", "INCRBY", 3)."""
         name = self._name(bucket, key)
-        words = [_word(argument) for argument in arguments]
+        words = [word_of(argument) for argument in arguments]
         # The node omits the replies of SET and DEL in upper case, which is how it runs puts and deletes.
         self._writes.append({**_key_fields(name), "command": [command.lower(), *words]})
         self._commanded.add(name)
@@ -80,7 +82,7 @@ class AsyncTransaction:
             raise Conflict(f"nothing written: the key {key!r} has changed, or its check failed", failed["version"], bucket, key)
         if response.status != 200:
             raise error_of(response)
-        return [_reply(answer["answer"]) for answer in json.loads(response.body).get("answers", [])]
+        return [answer_from_json(answer["answer"]) for answer in json.loads(response.body).get("answers", [])]
 
     def _has_outdated_read(self, conflict: Conflict) -> bool:
         """Otherwise an explicit check failed, and would fail again."""
@@ -101,23 +103,9 @@ class AsyncTransaction:
         self._commanded.discard(name)
 
 
-def _word(argument: Data | float) -> str:
-    if isinstance(argument, numbers.Number) and not isinstance(argument, bool):
-        return str(argument)
-    return to_bytes(cast(Data, argument)).decode()
-
-
 def _field(name: str, data: bytes) -> dict[str, Any]:
     return {name + "_base64": base64.b64encode(data).decode()}
 
 
 def _key_fields(name: tuple[bytes, bytes]) -> dict[str, Any]:
     return {**_field("bucket", name[0]), **_field("key", name[1])}
-
-
-def _reply(answer: Any) -> Any:
-    if isinstance(answer, list):
-        return [_reply(item) for item in answer]
-    if isinstance(answer, dict):
-        return base64.b64decode(answer["base64"])
-    return answer.encode() if isinstance(answer, str) else answer

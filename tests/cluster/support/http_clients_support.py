@@ -1,4 +1,4 @@
-"""What the tests of the Python and JavaScript clients share: a cluster, a proxy that fails on request, and the docs' examples."""
+"""What the tests of the client libraries share: a cluster, a proxy that fails on request, and the docs' examples."""
 
 import contextlib
 import http.client
@@ -27,6 +27,11 @@ def example(page, language):
     return program, manual_pages.promised(program)
 
 
+def create_bucket(nodes, name, *properties):
+    run(harness.EDDYCTL, "bucket", "create", name, *properties, "--node", nodes.nodes[0].address)
+    nodes.wait_for_settings()
+
+
 @contextlib.contextmanager
 def cluster():
     """Three nodes that also accept TLS, with the linearizable bucket `bank` and the user `ann`, who may use the keys `ann*`.
@@ -43,17 +48,19 @@ def cluster():
         nodes.start()
         with nodes.nodes[0].resp() as client:
             client.ask("ACL", "SETUSER", "ann", "on", ">sécret", "~@py/ann*", "~@js/ann*", "~@async/ann*", "~@bank/ann*", "+@all")
-        run(harness.EDDYCTL, "bucket", "create", "bank", "consistency=linearizable", "--node", nodes.nodes[0].address)
-        for node in nodes.nodes:
-            harness.wait_until(lambda node=node: b"bank" in node.ctl("bucket", "list").stdout, "the bucket")
+        create_bucket(nodes, "bank", "consistency=linearizable")
         yield nodes
 
 
 class FaultyProxy(http.server.ThreadingHTTPServer):
-    """Forwards to one node, and sends bodies in chunks. `plan` is a list of METHOD:FAULT, each for one request of that method:
+    """Forwards to one node, and sends bodies in chunks. `plan` is a list of METHOD:FAULT, each for one request of that method.
+    WRITE stands for any request with an id, and READ for any other.
+
 
         drop    closes the connection without forwarding the request
         lose    forwards the request, and closes the connection without a response
+        replace forwards the request, and answers 503 by itself
+        unrouted  answers 404 by itself
         hang    forwards nothing, and waits until the client gives up
         slow    responds after SLOW_SECONDS
         full    responds like a node that has too many connections
@@ -99,10 +106,13 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
         if self.path == "/plan":
             requests, proxy.requests, proxy.plan = proxy.requests, [], body.decode().split()
             return self.respond(200, "\n".join(requests).encode())
-        proxy.requests.append(f"{self.command} {self.path} {self.headers.get('X-Eddy-Session', '')}".strip())
-        fault = proxy.plan.pop(0).partition(":")[2] if proxy.plan and proxy.plan[0].startswith(self.command) else None
-        if fault == "full":
-            return self.respond(503, b"too many clients\n")
+        fault = None
+        if self.path != "/livez":
+            proxy.requests.append(f"{self.command} {self.path} {self.headers.get('X-Eddy-Session', '')}".strip())
+            kinds = (self.command, "WRITE" if "X-Eddy-Request-Id" in self.headers else "READ")
+            fault = proxy.plan.pop(0).partition(":")[2] if proxy.plan and proxy.plan[0].startswith(kinds) else None
+        if fault in ("full", "unrouted"):
+            return self.respond(503, b"too many clients\n") if fault == "full" else self.respond(404, b"no route\n")
         self.close_connection = fault in ("drop", "lose", "hang", "cut")
         if fault == "hang":
             self.rfile.read()
@@ -113,6 +123,8 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
             response = node.getresponse()
             if fault == "slow":
                 proxy.ended.wait(proxy.SLOW_SECONDS)
+            if fault == "replace":
+                return self.respond(503, b"the backend has failed\n")
             with response:
                 return None if fault == "lose" else self.relay(response, fault == "cut")
 
@@ -121,7 +133,7 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
         for name, text in response.getheaders():
             if name not in ("Content-Length", "Connection"):
                 self.send_header(name, text)
-        if response.status == 204:
+        if response.status == 204 or self.command == "HEAD":
             return self.end_headers()
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
@@ -133,4 +145,4 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"%x\r\n%s\r\n" % (len(line), line))
         return self.wfile.write(b"0\r\n\r\n")
 
-    do_GET = do_PUT = do_DELETE = do_POST = forward
+    do_GET = do_HEAD = do_PUT = do_DELETE = do_POST = forward

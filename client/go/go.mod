@@ -1,0 +1,3 @@
+module example.org/eddy
+
+go 1.19

@@ -1,0 +1,5 @@
+foreach(language python javascript go java)
+  eddy_python_test(${language}_contract_test SCRIPT contract_test.py COST 30)
+  set_property(TEST ${language}_contract_test APPEND PROPERTY ENVIRONMENT EDDY_CLIENT=${language})
+endforeach()
+eddy_python_test(installed_carts_long_test SCRIPT installed_carts_long_test.py TIMEOUT 600 COST 60 LONG)

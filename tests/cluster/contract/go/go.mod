@@ -1,0 +1,7 @@
+module example.org/contract
+
+go 1.19
+
+require example.org/eddy v0.0.0
+
+replace example.org/eddy => ../../../../client/go
