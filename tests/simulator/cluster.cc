@@ -47,7 +47,7 @@ std::vector<SimKey> MakeKeys(const Plan& plan, const ring::Layout& layout) {
 // Of buckets that the checker does not know.
 bool IsOfAnotherBucket(std::string_view key) {
   const std::string_view bucket = storage::DecodeKey(key)->bucket;
-  return storage::HoldsTransactions(bucket) || bucket == kSessionBucket ||
+  return storage::HoldsTransactions(bucket) || bucket == kSessionBucket || IsOfRowBucket(key) ||
          IsOrderedBucket(bucket) || bucket.starts_with(node::BucketTable::kRedisBucket);
 }
 

@@ -70,6 +70,7 @@ struct Options {
   bool drawn_states = false;
   bool tables = false;
   bool streams = false;
+  bool rows = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   std::string hunt;
@@ -117,7 +118,8 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.bug = PlantedOf(options);
   run.plan.regions = options.regions || IsOfRegions(run.bug);
   run.plan.streams = options.streams;
-  run.plan.tables = options.tables || options.streams || IsOfTables(run.bug);
+  run.plan.rows = options.rows || IsOfRows(run.bug);
+  run.plan.tables = options.tables || options.streams || options.rows || IsOfTables(run.bug);
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.plan.connections = options.connections;
@@ -228,7 +230,8 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.regions) command += " --regions";
   if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
   if (!run.plan.schedule.empty()) command += " --schedule " + run.plan.schedule;
-  if (run.plan.tables) command += run.plan.streams ? " --streams" : " --tables";
+  if (run.plan.tables)
+    command += run.plan.streams ? " --streams" : run.plan.rows ? " --rows" : " --tables";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -447,6 +450,9 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_flag("--tables", options->tables, "Give every seed clients of tables and indexes");
   app->add_flag("--streams", options->streams,
                 "Like --tables, with streams, in runs of 10 seconds");
+  app->add_flag("--rows", options->rows,
+                "Rows and indexes in plain buckets; combines with --regions")
+      ->excludes("--tables", "--streams");
   app->add_flag("--log", options->log,
                 "Give every seed Redis clients of a database with a replicated log");
   app->add_flag("--admission", options->admission,
@@ -600,6 +606,8 @@ constexpr auto kHuntedModes = std::to_array<WeightedFlags>({
     {"--regions", 3},
     {"--tables", 2},
     {"--streams", 2},
+    {"--rows", 2},
+    {"--rows --regions", 1},
     {"--admission", 1},
     {"--connections", 1},
     {"--availability", 1},

@@ -15,6 +15,7 @@
 #include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/regions/region_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
+#include "tests/simulator/rows/row_clients.h"
 
 namespace eddy::sim {
 
@@ -87,6 +88,7 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     limited.eviction = plan.redis->eviction;
     CHECK(buckets.Set(cache, limited).has_value());
   }
+  if (plan.tables && plan.tables->has_rows) AddRowBuckets(&buckets);
   if (plan.sessions) {
     CHECK(buckets.Set(std::string(kSessionBucket),
                       {.r = 1, .w = 1, .durability = storage::Durability::kSync}));

@@ -194,7 +194,8 @@ struct StreamPlan {
 
 // Clients of tables (tests/simulator/tables/table_clients.h).
 struct TablePlan {
-  std::string parent;                        // of the linearizable tables
+  bool has_rows = false;  // the clients are those of tests/simulator/rows/row_clients.h instead
+  std::string parent;     // of the linearizable tables
   std::optional<std::string> global_parent;  // nullopt: there is no global table
   Duration deadline{};                       // as server::TableService is told
   Duration pause_max{};                      // between two requests of a client
@@ -362,6 +363,7 @@ struct PlanOptions {
   bool regions = false;       // a world of tests/simulator/regions/region_world.h
   bool tables = false;
   bool streams = false;              // requires `tables`
+  bool rows = false;                 // requires `tables`
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
   bool connections = false;          // tests/simulator/redis/connection_plan.h

@@ -114,6 +114,7 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   if (IsOfThinWrites(bug)) options.plan.aim = Aim::kThinWrites;
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;
+  options.plan.rows = IsOfRows(bug);
   options.plan.streams = IsOfStreams(bug);
   if (options.plan.streams) options.length = kStreamsLength;
   NarrowHunt(bug, &options);

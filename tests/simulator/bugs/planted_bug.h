@@ -221,6 +221,17 @@ enum class PlantedBug : uint16_t {
   kRestartUnnoticed,       // likewise, but only once it has seen that neighbour's process end
   kDroppedHintsForgotten,  // after an overflow, the lag leaves out the writes that were hints
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
+  // Of rows and indexes (tests/simulator/rows/sim_rows.h).
+  kRangeOneReplica,       // a range lists one replica
+  kRangeSilenceAgrees,    // a row that a replica has not listed counts as absent
+  kRangeEndsEarly,        // a range ends where a list ends
+  kRangeErrorIsEmpty,     // a range without its replicas is empty
+  kIndexUnverified,       // a look-up trusts the entries
+  kEntryAfterValue,       // an entry is written after its value
+  kEntryWithoutStamp,     // an entry is named by its term and key alone
+  kRowEntryRemovedEarly,  // an entry is removed before its value is replaced
+  kEntryRemovedByReader,  // a look-up removes the entries that no value names
+  kRepairTakesYoung,      // a repair removes the entries of writes in flight
   // Of tables (tests/simulator/tables/table_bugs.h).
   kPageLongest,              // a page ends where the list with the records ends, not the shortest
   kPageHidesTombstones,      // replicas list only live items
@@ -522,6 +533,16 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "restart-unnoticed",
                         "dropped-hints-forgotten",
                         "drain-unsent",
+                        "range-one-replica",
+                        "range-silence-agrees",
+                        "range-ends-early",
+                        "range-error-is-empty",
+                        "index-unverified",
+                        "entry-after-value",
+                        "entry-without-stamp",
+                        "row-entry-removed-early",
+                        "entry-removed-by-reader",
+                        "repair-takes-young",
                         "page-longest",
                         "page-hides-tombstones",
                         "page-trusts-unsettled",
@@ -627,6 +648,9 @@ constexpr bool IsOfSickness(PlantedBug bug) {
 }
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);
+}
+constexpr bool IsOfRows(PlantedBug bug) {
+  return bug >= PlantedBug::kRangeOneReplica && bug <= PlantedBug::kRepairTakesYoung;
 }
 constexpr bool IsOfStreams(PlantedBug bug) {
   return bug > PlantedBug::kDroppedRowsKept && !IsOfLogs(bug);

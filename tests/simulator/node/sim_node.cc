@@ -135,6 +135,7 @@ bool SimNode::Start() {
     break;
   }
   changes_.emplace(storage::ChangeLog::Options{}, Random(life_).Next());
+  changes_->Load(storage::KeptChanges(&engine_, revision));
   // Some bugs are planted in the engine, where a cache would hide them. But patches need one.
   const bool loses_bases = setting_.bug == PlantedBug::kPatchBaseLost;
   const bool has_cache = setting_.bug == PlantedBug::kNone || loses_bases;
@@ -362,7 +363,8 @@ void SimNode::StopCheck() {
   if (!idle && world_->now < stop_by_)
     return ScheduleMine(kStopCheckPeriod, Event::Kind::kStopCheck);
   const bool clean = idle && storage::CloseIdentity(&engine_, node_->history()).has_value();
-  if (clean) static_cast<void>(storage::KeepTrees(&engine_, *trees_));  // or they are built anew
+  // If that fails, they are built anew.
+  if (clean) static_cast<void>(storage::KeepTrees(&engine_, *trees_, changes_->Save()));
   Stop();
   engine_.Crash(engine_.unsynced_batches());
   setting_.listener->Stopped(setting_.index, clean);

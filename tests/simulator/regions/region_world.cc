@@ -73,7 +73,7 @@ class RegionWorld final : public Machines, public FaultTarget, public RegionClie
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex at, const AppliedWrite& write) override {
     if (return_) return return_->Applied(write);
-    if (!storage::IsOrderedKey(write.key)) judge_.Applied(at, write);
+    if (!storage::IsOrderedKey(write.key) && !IsOfRowBucket(write.key)) judge_.Applied(at, write);
   }
   void Deliver(NodeIndex to, NodeIndex from, wire::PeerMessage&& message) override;
   void Reaped(NodeIndex at, std::string_view key, std::string_view /*tombstone*/) override;
@@ -277,7 +277,7 @@ void RegionWorld::Reaped(NodeIndex at, std::string_view key, std::string_view /*
   if (world_.trace.told()) {
     world_.trace.Tell(world_.now, "n{} drops {}", at.value, storage::DecodeKey(key)->key);
   }
-  if (!storage::IsOrderedKey(key)) judge_.Reaped(key);
+  if (!storage::IsOrderedKey(key) && !IsOfRowBucket(key)) judge_.Reaped(key);
 }
 
 // --- Processes

@@ -45,7 +45,7 @@ SimTables::SimTables(const Setting& setting, Random random)
     : setting_(setting), random_(random), service_(this, setting.deadline, random_.Fork()) {}
 
 void SimTables::Begin(Call call) {
-  server::Task<bool> task = call.run(&service_);
+  server::Task<bool> task = call.run(this);
   running_.push_back({std::move(call), std::move(task)});
 }
 

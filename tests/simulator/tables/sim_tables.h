@@ -16,6 +16,7 @@
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/api/front.h"
 #include "tests/simulator/bugs/planted_bug.h"
+#include "tests/simulator/rows/sim_rows.h"
 #include "tests/simulator/tables/stream_bugs.h"
 
 namespace eddy::sim {
@@ -41,7 +42,7 @@ class SimTables final : private server::TableHost {
   };
   // A client's request. `ended` is called when it has run, or when the process ends before that.
   struct Call {
-    std::function<server::Task<bool>(server::TableService*)> run;
+    std::function<server::Task<bool>(SimTables*)> run;
     std::function<void()> ended;
   };
 
@@ -57,6 +58,7 @@ class SimTables final : private server::TableHost {
   bool idle() const { return running_.empty(); }
 
   server::TableService& service() { return service_; }
+  SimRows& rows() { return rows_; }
 
  private:
   struct Running {
@@ -82,6 +84,7 @@ class SimTables final : private server::TableHost {
   Random random_;
   server::ReplyMemory replies_{SIZE_MAX, [] { return true; }};
   server::TableService service_;
+  SimRows rows_{setting_.front, setting_.node, setting_.bug, Random(random_).Next()};
   std::map<std::string, Changed> orders_;  // by id
   std::list<Running> running_;
 };

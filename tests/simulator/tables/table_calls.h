@@ -41,16 +41,24 @@ class TableCalls {
   // Sends it to a random node. kUnavailable: that took no request. kUnknownOutcome: the reply was
   // lost, or took too long. `ended` is called when the request no longer runs there.
   template <class T>
-  server::Future<Result<T>> Call(Request<T> request, std::function<void()> ended = [] {}) {
+  server::Future<Result<T>> CallProcess(std::function<server::Task<Result<T>>(SimTables*)> request,
+                                        std::function<void()> ended) {
     const server::Future<Result<T>> future;
     const auto reply = future.Callback();
-    const auto run = [this, request = std::move(request), reply](server::TableService* service) {
-      return Answer<T>(request(service), reply);
+    const auto run = [this, request = std::move(request), reply](SimTables* process) {
+      return Answer<T>(request(process), reply);
     };
     Send({run, std::move(ended)},
          [reply](Error error) { reply(std::unexpected(std::move(error))); });
     return future;
   }
+  template <class T>
+  server::Future<Result<T>> Call(Request<T> request, std::function<void()> ended = [] {}) {
+    return CallProcess<T>(
+        [request = std::move(request)](SimTables* process) { return request(&process->service()); },
+        std::move(ended));
+  }
+
   // With the table as that node knows it.
   template <class T>
   server::Future<Result<T>> Call(

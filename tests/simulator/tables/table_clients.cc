@@ -90,7 +90,12 @@ TableClients::TableClients(Setting setting, Random random)
                                             &calls_, &counters_, history_of, setting_.fail},
                      random_.Fork());
   }
-  run_.emplace(Run());
+  if (plan_.has_rows) {
+    rows_.emplace(
+        RowClients::Setting{setting_.world, setting_.plan, &calls_, &counters_, setting_.fail},
+        random_.Fork());
+  }
+  run_.emplace(rows_ ? RunRows() : Run());
 }
 
 void TableClients::Quiesce() {
@@ -107,7 +112,7 @@ bool TableClients::Finish() {
 }
 
 void TableClients::Send(const Probe& probe) {
-  const auto run = [probe](server::TableService* service) { return WriteProbe(service, probe); };
+  const auto run = [probe](SimTables* process) { return WriteProbe(&process->service(), probe); };
   (*setting_.nodes)[probe.node.value]->CallTables(
       [&](SimTables* tables) { tables->Begin({run, [] {}}); });
 }
@@ -155,6 +160,17 @@ server::Task<bool> TableClients::Run() {
     clients.push_back(Repeat(&TableClients::ChangeIndex, std::chrono::seconds(3)));
     clients.push_back(Repeat(&TableClients::UseScratchTable, std::chrono::seconds(4)));
   }
+  for (const Task<bool>& client : clients) co_await client;
+  co_return true;
+}
+
+server::Task<bool> TableClients::RunRows() {
+  std::vector<Task<bool>> clients;
+  for (int i = 0; i < 3; ++i) {
+    clients.push_back(Repeat(&TableClients::WriteRow, plan_.pause_max));
+    clients.push_back(Repeat(&TableClients::ReadRows, plan_.pause_max));
+  }
+  clients.push_back(Repeat(&TableClients::RepairEntries, 4 * plan_.pause_max));
   for (const Task<bool>& client : clients) co_await client;
   co_return true;
 }
@@ -328,7 +344,7 @@ server::Task<bool> TableClients::Conclude() {
   if (plan_.global_parent) unfinished.insert(unfinished.begin(), 3, kGlobalTable);
   std::string why;
   for (Duration wait = kTableRetryPause; !unfinished.empty() && now() < until;) {
-    const Task<std::string> checked = Unfinished(unfinished.back());
+    const Task<std::string> checked = rows_ ? rows_->Unfinished() : Unfinished(unfinished.back());
     why = co_await checked;
     if (why.empty() && streams_) {
       const Task<std::string> replayed = streams_->Unfinished();
@@ -342,9 +358,11 @@ server::Task<bool> TableClients::Conclude() {
     const auto pause = calls_.Sleep(wait = std::min(2 * wait, kConclusionMax / 20));
     co_await pause;
   }
-  const Task<bool> sum = GetAccounts();
-  co_await sum;
-  check_histories();
+  if (!rows_) {
+    const Task<bool> sum = GetAccounts();
+    co_await sum;
+    check_histories();
+  }
   if (!why.empty()) Fail(why + ", although faults have stopped");
   co_return true;
 }

@@ -30,6 +30,7 @@
 #include "base/random.h"
 #include "tests/simulator/availability/probe.h"
 #include "tests/simulator/plan.h"
+#include "tests/simulator/rows/row_clients.h"
 #include "tests/simulator/tables/item_history.h"
 #include "tests/simulator/tables/stream_clients.h"
 #include "tests/simulator/tables/table_calls.h"
@@ -107,6 +108,10 @@ class TableClients {
   Task<bool> UseScratchTable();
   Task<bool> ConsumeStreams() { return streams_->Consume(); }
   Task<bool> SwitchStream() { return streams_->Switch(); }
+  Task<bool> WriteRow() { return rows_->Write(); }
+  Task<bool> ReadRows() { return rows_->Read(); }
+  Task<bool> RepairEntries() { return rows_->Repair(); }
+  Task<bool> RunRows();
   Task<bool> Conclude();
   // Empty, or what has not come to rest yet.
   Task<std::string> Unfinished(std::string_view table);
@@ -166,6 +171,7 @@ class TableClients {
   bool is_quiet_ = false;
   std::map<std::string, uint64_t> counters_;
   std::optional<StreamClients> streams_;
+  std::optional<RowClients> rows_;  // in place of all other clients
   std::optional<Task<bool>> run_;
   std::optional<Task<bool>> conclusion_;
   std::map<std::string, DroppedTables> emptied_;  // by node, when none had such a row

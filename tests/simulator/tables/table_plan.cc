@@ -86,6 +86,14 @@ static void DrawStreams(const PlanOptions& options, Plan* plan) {
 void AddTables(const PlanOptions& options, Plan* plan) {
   DrawTables(options, plan);
   if (options.streams) DrawStreams(options, plan);
+  if (!options.rows) return;
+  plan->tables->has_rows = true;
+  // A real node has room for 65,536 operations. One look-up needs up to 32 at a time, so a smaller
+  // limit refuses it for ever. This one still refuses look-ups that overlap.
+  plan->node.operations_max = std::max<size_t>(plan->node.operations_max, 40);
+  // An eventually consistent bucket may show an old state after these.
+  for (const Fault fault : {Fault::kWipe, Fault::kRollback})
+    plan->faults.every[static_cast<size_t>(fault)].reset();
 }
 
 static std::string DescribeStreams(const StreamPlan& streams) {

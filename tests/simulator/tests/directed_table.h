@@ -44,8 +44,8 @@ class DirectedTable final : public Machines {
   template <class T>
   std::shared_ptr<std::optional<Result<T>>> Begin(NodeIndex at, const Request<T>& request) {
     auto result = std::make_shared<std::optional<Result<T>>>();
-    const auto run = [request, result](server::TableService* service) {
-      return Keep<T>(request(service), result);
+    const auto run = [request, result](SimTables* process) {
+      return Keep<T>(request(&process->service()), result);
     };
     At(at).CallTables([&](SimTables* host) { host->Begin({run, [] {}}); });
     return result;

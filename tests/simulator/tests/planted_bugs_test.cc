@@ -40,12 +40,12 @@ TEST_P(PlantedBugs, AreFound) {
   const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
   static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, bool, bool, bool, bool,
-                             Aim, std::string, uint32_t>>
+                             bool, Aim, std::string, uint32_t>>
       checked;
   const auto& plan = without_bug.plan;
   if (checked
-          .emplace(plan.seed, plan.regions, plan.tables, plan.streams, plan.log, plan.admission,
-                   plan.connections, plan.availability, plan.sickness, plan.rewind,
+          .emplace(plan.seed, plan.regions, plan.tables, plan.rows, plan.streams, plan.log,
+                   plan.admission, plan.connections, plan.availability, plan.sickness, plan.rewind,
                    plan.has_operator, plan.aim, plan.focus + plan.schedule, plan.nodes.value_or(0))
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";

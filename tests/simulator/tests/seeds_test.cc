@@ -477,6 +477,25 @@ void ExpectSickNodesSlowNoOther(const std::vector<uint64_t>& seeds) {
   EXPECT_GT(probes, 50 * seeds.size());
 }
 
+void ExpectRowsAndIndexesHold(const std::vector<uint64_t>& seeds) {
+  uint64_t required = 0;
+  for (const uint64_t seed : seeds) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.tables = options.plan.rows = true;
+    options.plan.regions = seed % 4 == 0;
+    Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "")
+        << "eddy-sim --rows --seed " << seed << (options.plan.regions ? " --regions" : "");
+    required += report.counters["rows_required"];
+  }
+  EXPECT_GT(required, 0U);
+}
+
+TEST(RowSeeds, KeepRangesAndLookUpsComplete) { ExpectRowsAndIndexesHold({1, 2, 3, 4}); }
+
+TEST(ChosenSeeds, KeepRangesAndLookUpsComplete) { ExpectRowsAndIndexesHold(Sweep(5, 60)); }
+
 void ExpectCartsTakeAdditions(const std::vector<uint64_t>& seeds) {
   uint64_t blind_additions = 0;
   for (const uint64_t seed : seeds) {
