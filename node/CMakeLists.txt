@@ -12,7 +12,7 @@ eddy_library(eddy_node
           moves/epoch_fence.cc moves/move_notices.cc moves/partition_mover.cc moves/whole_ring_move.cc
           quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
           quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
-          quorum/write_context.cc quorum/writes.cc
+          quorum/copy_count.cc quorum/write_context.cc quorum/writes.cc
           routing/bucket.cc routing/bucket_regions.cc routing/coordinator_choice.cc routing/forward_op.cc routing/lost_data.cc
           routing/parked_requests.cc routing/read_choice.cc routing/restore_locks.cc routing/staleness.cc routing/staleness_target.cc
           routing/topology.cc

@@ -353,8 +353,12 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureN
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
   if (commands_.blocking().TakeLateAnswer(context, from, &reply)) return;
-  With<ForwardOp>(
-      reply.op, [&](ForwardOp& op) { return op.OnForwardReply(context, from, std::move(reply)); });
+  const auto forwarded = [&](ForwardOp& op) {
+    return op.OnForwardReply(context, from, std::move(reply));
+  };
+  if (operations_.With<ForwardOp>(reply.op, forwarded) || reply.queued_for > Duration{}) return;
+  With<CopyCount>(reply.op,
+                  [&](CopyCount& op) { return op.OnForwardReply(context, from, reply.reply); });
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::WaitNotice& notice) {

@@ -129,6 +129,7 @@ class Node::Core final : public Router {
   LayoutFollower& layouts() { return layouts_; }
   Commands& commands() { return commands_; }
   DatabaseLogs& logs() { return logs_; }
+  const Services& services() const { return services_; }
   Regions& regions() { return regions_; }
   const Regions& regions() const { return regions_; }
   // Must be called before the effects are taken.

@@ -399,6 +399,10 @@ AnswerTimes Node::AnswerTimesOf(Now now, NodeId member) const {
 
 RegionsReport Node::ReportRegions(Now now) const { return core_->regions().Report(now.monotonic); }
 
+uint8_t Node::AvailableReplicasOf(Now now, std::string_view bucket) {
+  return CountCopies(core_->Context(now), core_->services(), bucket, SlotRanges().set()).answered;
+}
+
 std::vector<RegionCopy> Node::CopiesOf(Now now, std::string_view bucket) const {
   return core_->regions().CopiesOf(now.monotonic, bucket);
 }

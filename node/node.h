@@ -244,6 +244,8 @@ class Node {
   void HoldParcels(bool holds);
   // None without regions, and for a linearizable bucket.
   std::vector<RegionCopy> CopiesOf(Now now, std::string_view bucket) const;
+  // How many replicas of any key of the bucket can store a write now, at least.
+  uint8_t AvailableReplicasOf(Now now, std::string_view bucket);
   // Whether this node refuses the bucket, because its side of a cut does not hold the vote.
   bool LacksVote(std::string_view bucket) const;
   // Lets it serve such buckets until its side has the vote again. False: it has the vote now.

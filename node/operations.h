@@ -19,6 +19,7 @@
 #include "node/features/log/cold_read.h"
 #include "node/operation.h"
 #include "node/operation_table.h"
+#include "node/quorum/copy_count.h"
 #include "node/quorum/get_op.h"
 #include "node/quorum/put_op.h"
 #include "node/quorum/quorum_services.h"
@@ -40,9 +41,10 @@ inline Error TooManyOperations() {
 
 class Operations final : public QuorumOperations {
  public:
-  using Operation = std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead,
-                                 ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
-                                 OutcomeOp, ServedOutcome, RollbackOp, AppendOp, ColdRead>;
+  using Operation =
+      std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead, ServedRead,
+                   ServedDigests, ServedWrite, ServedLease, LeaseRow, OutcomeOp, ServedOutcome,
+                   RollbackOp, AppendOp, ColdRead, CopyCount>;
   // Called with an encoded key as soon as every read finds a write of this node there. Not for
   // the batch of a run, which knows better which of its keys are worth a look.
   using WriteListener = std::function<void(const std::string&)>;

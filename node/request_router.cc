@@ -21,6 +21,7 @@
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
 #include "wire/conditional_put.h"
+#include "wire/releases.h"
 #include "wire/rows/row_page.h"
 
 namespace eddy::node {
@@ -81,6 +82,8 @@ void RequestRouter::Route(OpContext& context, Origin* origin, wire::ClientReques
   if (auto ok = Check(*origin, request); !ok) return refuse(ok.error());
   if (std::holds_alternative<wire::ListAction>(request.action))
     return RouteListing(context, *origin, std::move(request));
+  if (IsRequestForCopies(request)) [[unlikely]]
+    return BeginCopyCount(context, *origin, request);
 
   const Duration wait = request.deadline == Duration{}
                             ? node_.options.deadline_default
@@ -176,6 +179,23 @@ void RequestRouter::RouteListing(OpContext& context, const Origin& origin,
   const bool is_page =
       std::get<wire::ListAction>(request.action).step == wire::ListAction::Step::kPage;
   is_page ? List(context, origin, std::move(request)) : Answer(context, origin, {});
+}
+
+void RequestRouter::BeginCopyCount(OpContext& context, const Origin& origin,
+                                   const wire::ClientRequest& request) {
+  auto begin = [this, origin, request](OpContext& later, wire::ClientReply applied) {
+    if (node_.view.common_format <= wire::kPreviousRelease.format) {
+      applied.error = Error{Code::kUnsupported, "copies are counted once the upgrade is finished"};
+    }
+    if (!applied.error && node_.operations.full()) applied.error = TooManyOperations();
+    if (applied.error) return AnswerError(later, origin, *applied.error, 0, 0);
+    const uint64_t op = node_.operations.NextId();
+    auto& count = node_.operations.Make<CopyCount>(op, origin, request, &node_);
+    node_.operations.Settle(op, count, count.Begin(later));
+  };
+  // The vote that applies a log's entries also goes to the replicas that earlier votes left out.
+  if (origin.forwarder() || !node_.buckets.Find(request.bucket).log) return begin(context, {});
+  node_.logs.AwaitApply(context, request.bucket, {}, std::move(begin));
 }
 
 void RequestRouter::ListRows(OpContext& context, const Origin& origin,

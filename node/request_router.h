@@ -51,6 +51,7 @@ class RequestRouter {
                                                      const wire::ClientRequest& request) const;
   void ListRows(OpContext& context, const Origin& origin, const wire::ClientRequest& request,
                 const Topology::Placed& placed, MonotonicTime deadline);
+  void BeginCopyCount(OpContext& context, const Origin& origin, const wire::ClientRequest& request);
   void RouteListing(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
 
   const Services node_;

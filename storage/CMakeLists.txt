@@ -34,7 +34,7 @@ eddy_library(eddy_rocks_engine
   SOURCES rocks/wal/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/wal/rocks_log_check.cc
           rocks/wal/rocks_log_format.cc rocks/wal/rocks_log_mend.cc
           rocks/rocks_memtable.cc rocks/salvage/rocks_meta_copy.cc rocks/rocks_open.cc rocks/rocks_options.cc
-          rocks/rocks_warning_log.cc
+          rocks/rocks_scan_iterators.cc rocks/rocks_warning_log.cc
           rocks/rocks_pacer.cc rocks/salvage/rocks_reclaim.cc rocks/salvage/rocks_recovery.cc rocks/salvage/rocks_salvage.cc
           rocks/wal/rocks_synced_mark.cc rocks/wal/rocks_removals_copy.cc rocks/salvage/rocks_corrupt_files.cc
           rocks/wal/rocks_log_padding.cc rocks/wal/rocks_log_sizes.cc rocks/rocks_table_format.cc rocks/salvage/rocks_table_scan.cc

@@ -23,6 +23,11 @@ inline constexpr std::string_view kNotAFloat = "ERR value is not a valid float";
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNotABitOffset =
     "ERR bit offset is not an integer or out of range";
+// For an offset that Redis takes.
+inline constexpr std::string_view kBitOffsetTooLarge =
+    "ERR bit offset is not an integer or out of range: a bitmap has at most 16 MiB, or 134217728 "
+    "bits; spread the bits over several keys";
+inline constexpr int64_t kRedisBitsMax = int64_t{1} << 32;
 inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view kNoHyperLogLog =

@@ -188,7 +188,8 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   // The leader may have been replaced during its vote. Only once unless it says so, because the
   // outcome of a command with a long reply stays unknown.
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
-      (!origin_.command.repeated || error->reason == Reason::kSuperseded) &&
+      (!origin_.command.repeated || error->reason == Reason::kSuperseded ||
+       AwaitsDecision(origin_, routing_, context.now.monotonic)) &&
       context.now.monotonic < context.DeadlineOf(origin_, deadline_)) {
     leaders::Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)});
     return true;

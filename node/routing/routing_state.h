@@ -1,6 +1,7 @@
 // What a request carries with it while its coordinator is chosen, or chosen again. Plain values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -29,6 +30,16 @@ struct Routing {
   MonotonicTime follows_home_until = {};
   bool may_lose_home = false;  // also if the home fails, because another region could take over
 };
+
+// A Redis client is told of an unknown outcome by a closed connection, after which some libraries
+// send the command again. So the node first asks the log for this long what has become of it.
+inline constexpr Duration kDecisionWaitMax = std::chrono::seconds(10);
+
+// Whether the node still does that, if the write's outcome is open.
+inline bool AwaitsDecision(const Origin& origin, const Routing& routing, MonotonicTime now) {
+  return routing.has_log && origin.command && origin.patient && !origin.waits_since &&
+         now < origin.since + kDecisionWaitMax;
+}
 
 struct ParkedWrite {
   Origin origin;

@@ -90,6 +90,8 @@ class Front {
   virtual bool KeepsMetadata(std::string_view /*bucket*/) { return false; }
   // As node::Node::RunsInSeveralRegions.
   virtual bool RunsInSeveralRegions(std::string_view /*bucket*/) { return false; }
+  // As node::Node::AvailableReplicasOf.
+  virtual uint8_t AvailableReplicasOf(std::string_view /*bucket*/) { return 0; }
   // As node::Node::CopiesOf.
   virtual std::vector<node::RegionCopy> CopiesOf(std::string_view /*bucket*/) { return {}; }
   virtual Now now() = 0;

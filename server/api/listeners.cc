@@ -100,6 +100,9 @@ class Listeners::PortFront final : public Front, RowHost {
   bool RunsInSeveralRegions(std::string_view bucket) override {
     return backend_.shard->node().RunsInSeveralRegions(bucket);
   }
+  uint8_t AvailableReplicasOf(std::string_view bucket) override {
+    return backend_.shard->node().AvailableReplicasOf(now(), bucket);
+  }
   std::vector<node::RegionCopy> CopiesOf(std::string_view bucket) override {
     return backend_.shard->node().CopiesOf(now(), bucket);
   }

@@ -14,6 +14,7 @@
 #include "model/types/run.h"
 #include "node/features/commands/reads/read_run.h"
 #include "node/features/log/database_logs.h"
+#include "node/quorum/copy_count.h"
 #include "node/routing/bucket.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
@@ -99,7 +100,8 @@ Status MayAsk(const wire::ClientRequest& request) {
   // Their replies show other keys than the request's.
   if (const auto* const get = std::get_if<wire::GetAction>(&request.action);
       get != nullptr && !get->words.empty() &&
-      (FirstWord(get->words) == node::kAwaitApplyCommand || node::IsReadRun(request))) {
+      (FirstWord(get->words) == node::kAwaitApplyCommand || node::IsReadRun(request) ||
+       node::IsRequestForCopies(request))) {
     return Fail(Code::kUnsupported, "nothing done: only nodes use this command");
   }
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);

@@ -2,7 +2,7 @@ find_package(nlohmann_json REQUIRED)
 
 eddy_library(eddy_insight
   SOURCES cluster_view.cc keys/collection_json.cc keys/element_differences.cc keys/explain.cc verdict/health.cc keys/key_loads.cc
-          keys/key_verdict.cc keys/key_version.cc repair.cc request_times.cc verdict/safety.cc staleness.cc tasks.cc keys/trace.cc
+          keys/key_verdict.cc repair.cc request_times.cc verdict/safety.cc staleness.cc tasks.cc keys/trace.cc
           keys/transaction_json.cc keys/vector_clocks.cc transfers.cc events.cc
           keys/key_walk.cc keys/key_command.cc keys/hidden_names.cc settings/leaders.cc verdict/recovery_window.cc stream_health.cc
           verdict/bucket_names.cc verdict/region_risks.cc verdict/regions.cc verdict/restore_verdict.cc settings/restores.cc

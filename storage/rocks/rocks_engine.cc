@@ -332,30 +332,31 @@ Status RocksEngine::Checkpoint(const std::string& directory) {
 Status RocksEngine::Scan(Space space, std::string_view from, std::string_view to,
                          const Visitor& visit) {
   if (HandleOf(space) == nullptr) return {};
-  CountNothing();
-  const rocksdb::Slice end = ToSlice(to);
-  rocksdb::ReadOptions options;
   // A transfer must not push what clients read out of the cache.
-  options.fill_cache = false;
-  // Or a scan that meets a bad first block of a table ends as if all were well (fixed in 8.7).
-  // Nobody deletes ranges.
-  options.ignore_range_deletions = true;
-  if (!to.empty()) options.iterate_upper_bound = &end;
-  const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(space)));
-  row->Seek(ToSlice(from));
-  while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) row->Next();
-  if (!row->status().ok()) watch_->OnReadError(ToError(row->status()));
-  return ToStatus(row->status());
+  return ScanForward(space, /*fills_cache=*/false, from, to, visit);
+}
+
+Status RocksEngine::ScanForward(Space space, bool fills_cache, std::string_view from,
+                                std::string_view to, const Visitor& visit) {
+  CountNothing();
+  const rocksdb::Status status = scans_.Scan(HandleOf(space), fills_cache, from, to, visit);
+  if (!status.ok()) watch_->OnReadError(ToError(status));
+  return ToStatus(status);
 }
 
 Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction direction,
                            const Visitor& visit) {
+  const bool ascends = direction == Direction::kAscending;
+  const bool is_in_partition_key =
+      IsOrderedKey(from) && to.starts_with(OrderedBoundOf(TokenOfKey(from), BucketIn(from), ""));
+  if (ascends && !is_in_partition_key)
+    return ScanForward(Space::kData, /*fills_cache=*/true, from, to, visit);
   CountNothing();
   const rocksdb::Slice begin = ToSlice(from);
   const rocksdb::Slice end = ToSlice(to);
   rocksdb::ReadOptions options;
-  options.ignore_range_deletions = true;  // as in Scan
-  if (IsOrderedKey(from) && to.starts_with(OrderedBoundOf(TokenOfKey(from), BucketIn(from), ""))) {
+  options.ignore_range_deletions = true;  // as in ScanIterators
+  if (is_in_partition_key) {
     // Going backwards, RocksDB opens a level's files until one gives a row, even beyond the bound.
     constexpr size_t kSkippedFilesMax = 8;
     options.table_filter =
@@ -364,7 +365,6 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
   options.iterate_lower_bound = &begin;
   if (!to.empty()) options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
-  const bool ascends = direction == Direction::kAscending;
   ascends ? row->Seek(begin) : row->SeekToLast();
   while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
     ascends ? row->Next() : row->Prev();
@@ -381,7 +381,7 @@ Status RocksEngine::BrowseEach(const BucketRows& wanted, const NextRange& next_r
   if (!range) return {};
   rocksdb::Slice end = ToSlice(range->to);
   rocksdb::ReadOptions options;
-  options.ignore_range_deletions = true;  // as in Scan
+  options.ignore_range_deletions = true;  // as in ScanIterators
   const auto has_rows = FilterOfFilesWith(wanted);
   // RocksDB asks when the iterator enters a file.
   options.table_filter = [&](const rocksdb::TableProperties& file) {
@@ -496,6 +496,7 @@ void RocksEngine::ShrinkCache(size_t bytes) {
 }
 
 EngineHealth RocksEngine::Health() {
+  scans_.DropIdle();  // a node asks once a second
   uint64_t stalls = 0;
   EngineHealth health = watch_->Health(&stalls);
   if (health.stalled) {

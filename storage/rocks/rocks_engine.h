@@ -21,6 +21,7 @@
 #include "storage/rocks/rocks_memtable.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_pacer.h"
+#include "storage/rocks/rocks_scan_iterators.h"
 #include "storage/rocks/salvage/rocks_recovery.h"
 #include "storage/rocks/space/rocks_undo.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
@@ -113,6 +114,8 @@ class RocksEngine final : public Engine {
               std::unique_ptr<SyncedMark> synced, std::string news);
 
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
+  Status ScanForward(Space space, bool fills_cache, std::string_view from, std::string_view to,
+                     const Visitor& visit);
   // For a row that is not in the block cache. It never fails, but says kNotCached.
   Presence GetFromPageCache(Space space, std::string_view key, std::string* value);
 
@@ -138,6 +141,7 @@ class RocksEngine final : public Engine {
 
   rocksdb::WriteBatch batch_;  // scratch
   std::vector<rocksdb::Slice> data_keys_;
+  ScanIterators scans_{db_};  // last, because its iterators must not outlive the database
 };
 
 }  // namespace eddy::storage

@@ -9,6 +9,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+import bench_http  # noqa: E402
 from bench_commands import COMMANDS, FILLS, Cell, load_of  # noqa: E402
 from bench_console import check_programs, fail, folder_of, parser_of, run, say  # noqa: E402
 from bench_load import load  # noqa: E402
@@ -30,6 +31,17 @@ def get_and_set(nodes: Eddy) -> None:
                     load(nodes, door=door, op=op, depth=depth, value_bytes=value_bytes, duration=duration, warm_up="100ms", keys=KEYS,
                          connections=50, fill=fill, timeout="30s")
                     fill = False
+
+
+def http_requests(nodes: Eddy) -> None:
+    """The cells of `./dev bench --http`, with small and with large values."""
+    nodes.create_bucket("bench", "conflict=lww")
+    for value_bytes, total in ((100, 20_000), (1024, 10_000), (100_000, 300)):
+        options = argparse.Namespace(value_bytes=value_bytes, keys=total // 4, connections=16)
+        for name, requests in bench_http.requests_of(options).items():
+            if name.startswith("HTTP"):
+                with bench_http.load_of(options, nodes, name, requests, total) as cell:
+                    cell.play()
 
 
 def other_commands(nodes: Eddy) -> None:
@@ -56,7 +68,7 @@ def job_queues(nodes: Eddy) -> None:
 def main(arguments: list[str]) -> None:
     options = parser_of("train.py", __doc__).parse_args(arguments)
     check_programs(options, "eddyd", "eddyctl")
-    for durability, loads in (("os", (get_and_set, other_commands)), ("sync", (get_and_set, job_queues))):
+    for durability, loads in (("os", (get_and_set, http_requests, other_commands)), ("sync", (get_and_set, http_requests, job_queues))):
         say(options, f"three nodes with durability {durability}")
         with folder_of(options) as folder, Eddy(options, folder, durability, settings=PATIENT) as nodes:
             for each in loads:

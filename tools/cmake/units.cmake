@@ -49,7 +49,7 @@ eddy_unit(og
   "^tests/simulator/eddy_sim[.]cc"
   "^tools/backup/(create/(backup_(creation|members|reports|service)|background_verifier)|store/aws_[a-z]+)[.]cc"
   "^tools/(chaos|ctl|tables)/")
-# Code that a Redis GET or SET does not run.
+# Code that no read or write of a key runs, over HTTP or from a Redis client.
 eddy_unit(o1
   "^node/(anti_entropy|background|hinted_handoff|moves|tombstones|features/regions)/"
   "^node/(background|layout_follower|tombstone_witness|quorum/lease_keeper)[.]cc"
@@ -57,7 +57,9 @@ eddy_unit(o1
   "^node/features/commands/(transactions/|chunks/(summary_build|voted_chunks)[.]cc)"
   "^node/features/leaders/(crash_recovery|hang_detector|outcome_op|resender|rollback_op)[.]cc"
   "^node/features/(caches/evictor|listing/(dropped_rows|key_count|key_list))[.]cc"
-  "^server/api/(http/|(json_input|key_lister|quorum_view|native/announcement|changes/change_(hub|question))[.]cc)"
+  "^node/quorum/copy_count[.]cc"
+  "^server/api/http/http_(admin|browser|changes|items|keys|page|tables|test_cluster|transaction)[.]cc"
+  "^server/api/(json_input|key_lister|quorum_view|native/announcement|changes/change_(hub|question))[.]cc"
   "^server/api/dynamodb/tables/(backfill|catalogue|table_walk)[.]cc"
   "^server/api/redis/control/(rdb_pager|resp_|sentinel_names)"
   "^server/api/redis/commands/resp_(dump|eddy|geo|lcs|move|sort|walk)[.]cc"

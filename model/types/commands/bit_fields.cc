@@ -108,7 +108,10 @@ std::optional<std::vector<FieldStep>> ReadFieldSteps(const Call& call) {
     }
     step.type = *type;
     const auto offset = ReadFieldOffset(words[2], *type);
-    if (!offset) return fail(kNotABitOffset);
+    if (!offset) {
+      const auto given = ParseInteger(words[2].substr(words[2].starts_with('#') ? 1 : 0));
+      return fail(given > 0 && given < kRedisBitsMax ? kBitOffsetTooLarge : kNotABitOffset);
+    }
     step.offset = *offset;
     if (size == 4) {
       const auto operand = call.Integer(words[3]);

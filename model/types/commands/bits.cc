@@ -18,7 +18,7 @@ std::optional<size_t> BitOffset(const Call& call, std::string_view word) {
   if (offset && *offset >= 0 && std::cmp_less(*offset, 8 * kValueBytesMax)) {
     return static_cast<size_t>(*offset);
   }
-  call.reply.Error(kNotABitOffset);
+  call.reply.Error(offset > 0 && offset < kRedisBitsMax ? kBitOffsetTooLarge : kNotABitOffset);
   return std::nullopt;
 }
 

@@ -52,9 +52,17 @@ bool WasTakenHere(const WriteRouter::Target& target) {
 // How long a write rests before it asks for the leader again. It grows so that a long handover
 // does not flood the new leader.
 Duration RestOf(const OpContext& context, const Origin& origin) {
-  return std::max<Duration>((context.now.monotonic - origin.since) / 4,
-                            std::chrono::milliseconds(1));
+  return std::clamp<Duration>((context.now.monotonic - origin.since) / 4,
+                              std::chrono::milliseconds(1), context.options.deadline_default / 4);
 }
+
+// Whether an earlier try may have taken effect, so that a refusal would not be the answer.
+bool IsUndecided(const OpContext& context, const Origin& origin, const Routing& routing) {
+  return origin.command.repeated && AwaitsDecision(origin, routing, context.now.monotonic);
+}
+
+// Between two tries of such a write, unless it follows a new leader.
+constexpr Duration kUndecidedRest = std::chrono::milliseconds(50);
 
 void GiveUpRouting(OpContext& context, const Origin& origin, Routing* routing, Error otherwise) {
   if (routing->refusal) return Answer(context, origin, *std::move(routing->refusal));
@@ -97,6 +105,10 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     if (target.logged && routing->round != 0) lanes_.Number(routing->round, &origin->position);
   } else {
     to = Choose(context, target, *request, needs_leader, routing);
+    if (!to && IsUndecided(context, *origin, *routing)) {
+      Park(context, {*origin, std::move(*request), deadline, {.has_log = true}}, kUndecidedRest);
+      return std::nullopt;
+    }
     if (!to) {
       GiveUpRouting(context, *origin, routing, NoReplicaReachable());
       return std::nullopt;
@@ -220,6 +232,9 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
     const Duration rest = RestOf(context, write.origin);
     return Park(context, std::move(write), rest);
   }
+  if (reply.reply.error->code == Code::kBusy && IsUndecided(context, write.origin, routing)) {
+    return Park(context, std::move(write), kUndecidedRest);
+  }
   // An overloaded leader remains the leader, or the key would have two. Without handovers a
   // stopping leader says the same to a blocking command.
   const bool may_be_stopping = !leadership_.Announces(by) && write.origin.waits_since;
@@ -259,29 +274,36 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   if (!command.repeated && write.deadline - write.origin.since > usual / 2) {
     write.deadline = std::max(write.deadline, context.now.monotonic + 2 * usual);
   }
+  const Duration rest =
+      IsUndecided(context, write.origin, write.routing) ? kUndecidedRest : Duration{};
   if (may_be_done) {
     command.repeated = true;
   } else {
     Close(std::exchange(command, {}), 0);
   }
+  if (IsUndecided(context, write.origin, write.routing)) {
+    write.deadline = std::max(write.deadline, write.origin.since + kDecisionWaitMax);
+  }
   write.routing = {.has_log = write.routing.has_log};
-  Park(context, std::move(write), {});
+  Park(context, std::move(write), rest);
 }
 
 bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
                               const wire::ClientReply& reply) {
-  if (!reply.error || reply.error->reason != Reason::kSuperseded) return false;
+  if (!reply.error) return false;
+  const bool is_superseded = reply.error->reason == Reason::kSuperseded;
+  const bool is_unknown = reply.error->code == Code::kUnknownOutcome;
+  const bool is_undecided = (is_unknown || origin.command.repeated) &&
+                            AwaitsDecision(origin, {.has_log = true}, context.now.monotonic);
+  if (!is_superseded && !is_undecided) return false;
   auto kept = kept_.extract(origin.position.serial);
   if (kept.empty()) return false;
   // Only a write with a command id can be repeated after it may have taken effect.
-  if (reply.error->code == Code::kUnknownOutcome && !origin.command &&
-      kept.mapped().request.IsWrite()) {
-    return false;
-  }
+  if (is_unknown && !origin.command && kept.mapped().request.IsWrite()) return false;
   ParkedWrite write{
       origin, std::move(kept.mapped().request), kept.mapped().deadline, {.has_log = true}};
   leadership_.End(std::exchange(write.origin.ticket, 0));
-  if (reply.error->code == Code::kUnknownOutcome) {
+  if (is_unknown || !is_superseded) {
     Resend(context, std::move(write), true);
   } else {
     write.routing.redirected = true;

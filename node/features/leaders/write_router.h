@@ -66,7 +66,8 @@ class WriteRouter {
   void Keep(const Origin& origin, const wire::ClientRequest& request, MonotonicTime deadline) {
     kept_.insert_or_assign(origin.position.serial, Kept{request, deadline});
   }
-  // True: the reply says that this has happened, and the request is routed again instead.
+  // True: the reply says that this has happened, or leaves the outcome open (AwaitsDecision), and
+  // the request is routed again instead.
   bool RoutesAgain(OpContext& context, const Origin& origin, const wire::ClientReply& reply);
   // Whether an earlier request of its connection is being routed again, so this one must not run.
   bool WouldOvertake(const Origin& origin) const;

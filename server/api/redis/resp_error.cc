@@ -84,6 +84,15 @@ bool RespEndsStandaloneConnection(std::string_view reply) {
          (reply.starts_with(kDown) && reply.substr(kDown.size()).starts_with(node::kNoVoteError));
 }
 
+bool RespInvitesRetry(std::string_view reply) {
+  return reply.starts_with("-CLUSTERDOWN ") || reply.starts_with("-TRYAGAIN ") ||
+         reply.starts_with("-LOADING ");
+}
+
+void RespForbidRetry(std::string* replies, size_t start) {
+  replies->replace(start, replies->find(' ', start) - start, "-EDDYREFUSED");
+}
+
 void RespQuoteScriptReply(std::string* reply) {
   if (reply->starts_with("-EDDY")) reply->insert(1, kScriptQuote);
 }

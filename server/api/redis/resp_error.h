@@ -5,6 +5,7 @@
 //   CLUSTERDOWN  nothing done: too few replicas could be asked
 //   TRYAGAIN     nothing done: a queue is full
 //   LOADING      nothing done: this node is starting
+//   EDDYREFUSED  one of those three, in a pipeline whose later writes run all the same
 //   TIMEOUT      a read that found too few answers in time
 //   EDDYUNKNOWN  a write that may or may not be stored
 //   IOERR        nothing done: the store reported an error, or bytes that fail their checksum
@@ -32,6 +33,11 @@ bool RespIsTemporary(const Error& error);
 // Whether the standalone port closes the connection in place of this reply. Software that is
 // written for one Redis server knows neither error, but recovers from a lost connection.
 bool RespEndsStandaloneConnection(std::string_view reply);
+
+// After such a first reply, go-redis sends its whole pipeline again.
+bool RespInvitesRetry(std::string_view reply);
+// Gives that reply, which begins at `start`, a code that no client retries.
+void RespForbidRetry(std::string* replies, size_t start);
 
 // A script may return any error, including those by which nodes signal to each other, such as
 // EDDYUNKNOWN and EDDYKEYS. The node that runs it quotes such a reply, and the client's node

@@ -52,6 +52,24 @@ class TrackingTest(unittest.TestCase):
     def caching(self, *options: str) -> Caching:
         return self.enterContext(Caching(self.nodes[0], *options))
 
+    def test_a_script_invalidates_only_the_reads_that_precede_its_write(self):
+        write, read = "redis.call('SET', KEYS[1], ARGV[1]) ", "redis.call('GET', KEYS[1]) "
+        for database in (0, 1):
+            client = self.caching()
+            for each in (client, self.other):
+                each.ask("SELECT", database)
+            held, early, cached, marker = (b"%s%d" % (name, database) for name in (b"held", b"early", b"cached", b"marker"))
+            client.ask("EVAL", write + read, 1, held, "mine")
+            client.ask("EVAL", read + write, 1, early, "mine")
+            client.get(cached)
+            client.ask("EVAL", write + read, 1, cached, "mine")
+            client.get(marker)
+            self.other.ask("SET", marker, "changed")
+            client.wait_until(lambda: {early, cached, marker} <= set(client.told))
+            self.assertNotIn(held, client.told)
+            self.other.ask("DEL", held)
+            client.wait_until(lambda: held in client.told)
+
     def test_a_cache_ends_as_the_keys_are_while_a_node_is_killed(self):
         client, keys = self.caching(), [b"k%d" % number for number in range(20)]
 

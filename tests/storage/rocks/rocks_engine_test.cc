@@ -12,11 +12,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/iostats_context.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
+#include "base/random.h"
 #include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_options.h"
 #include "tests/storage/data_files.h"
@@ -408,6 +411,37 @@ TEST(RocksEngine, ACheckpointHoldsWhatWasWrittenBeforeItAndChangesNoMore) {
   // The engine does not mind what lies there.
   const auto engine = Open(path);
   EXPECT_EQ(read(engine.get(), "logged"), "2");
+}
+
+TEST(RocksEngineTest, APassReadsLargeValuesOnceAndEachPageSeesTheLatestWrites) {
+  TempDir directory;
+  const auto engine = Open(directory.path() / "data");
+  constexpr size_t kValueBytes = 1 << 20;
+  const auto key_of = [](int number) {
+    return std::string(1, static_cast<char>(number)) + "-------";
+  };
+  const auto put = [&](const std::string& key, const std::string& value) {
+    ASSERT_TRUE(engine->Write({{Space::kData, key, value}}, Logging::kLogged).has_value());
+  };
+  Random random(1);
+  for (const int number : {30, 60, 90, 120}) {
+    std::string value;
+    while (value.size() < kValueBytes) AppendU64(&value, random.Next());
+    put(key_of(number), value);
+  }
+  ASSERT_TRUE(engine->Flush().has_value());
+
+  const uint64_t read_before = rocksdb::get_iostats_context()->bytes_read;
+  size_t rows = 0;
+  for (int page = 1; page <= 120; ++page) {
+    put(key_of(page) + "new", "small");
+    const auto count = [&](std::string_view /*key*/, std::string_view /*value*/) {
+      return ++rows > 0;
+    };
+    ASSERT_TRUE(engine->Scan(Space::kData, key_of(page), key_of(page + 1), count).has_value());
+  }
+  EXPECT_EQ(rows, 124U);
+  EXPECT_LT(rocksdb::get_iostats_context()->bytes_read - read_before, 2 * 4 * kValueBytes);
 }
 
 }  // namespace

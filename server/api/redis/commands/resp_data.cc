@@ -78,12 +78,19 @@ RespSteps PutAll(RespSteps::Way way, std::string pairs) {
 }
 
 void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
+  constexpr size_t kKeysAtOnceMax = 4096;
   const auto keys = call.arguments.subspan(1);
   const std::string words = PackWords({&name, 1});
-  if (call.pipeline.has_log() && keys.size() > 1) {
-    std::vector<wire::ClientRequest> parts;
-    for (const std::string_view key : keys) parts.push_back(Command(call, key, words));
-    return RespRunAtomically(call, call.pipeline.StepsOfParts(gather, std::move(parts)));
+  const size_t at_once_max = call.pipeline.has_log() ? 1 : kKeysAtOnceMax;
+  if ((keys.size() > at_once_max && !call.client.is_forwarded) || RespCanRunAtomically(call)) {
+    auto make = [model = Command(call, {}, words),
+                 names = std::vector<std::string>(keys.begin(), keys.end())](size_t index) mutable {
+      wire::ClientRequest request = model;
+      request.key = std::move(names[index]);
+      return request;
+    };
+    return RespRunAtomically(call,
+                             call.pipeline.StepsOfParts(gather, keys.size(), std::move(make)));
   }
   call.pipeline.Open(gather, keys.size());
   for (const std::string_view key : keys) call.pipeline.Add(Command(call, key, words));
@@ -134,7 +141,10 @@ static void RespRunMSet(const RespCall& call) {
   }
   std::vector<wire::ClientRequest> puts = PutsOfPairs(call.client.database, pairs);
   if (call.pipeline.has_log() && puts.size() > 1) {
-    return call.pipeline.RunAlone(call.pipeline.StepsOfParts(RespGather::kAll, std::move(puts)));
+    const size_t count = puts.size();
+    auto make = [puts = std::move(puts)](size_t index) mutable { return std::move(puts[index]); };
+    return call.pipeline.RunAlone(
+        call.pipeline.StepsOfParts(RespGather::kAll, count, std::move(make)));
   }
   // These overlap with the connection's other commands, which steps do not.
   call.pipeline.Open(RespGather::kAll, puts.size());

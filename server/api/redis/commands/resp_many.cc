@@ -1,5 +1,5 @@
-// Commands on several keys, as steps on one key each. Those that write run atomically where they
-// can (server/api/redis/programs/resp_atomic.h).
+// Commands on several keys, as steps on one key each. Those that read and write run as a program
+// (server/api/redis/programs/resp_atomic.h).
 #include <algorithm>
 #include <array>
 #include <optional>
@@ -12,6 +12,7 @@
 #include "model/types/expiry.h"
 #include "model/types/reply.h"
 #include "node/routing/bucket.h"
+#include "server/api/redis/commands/resp_move.h"
 #include "server/api/redis/programs/resp_atomic.h"
 #include "server/api/redis/programs/resp_steps.h"
 #include "server/api/redis/resp_handlers.h"
@@ -65,7 +66,6 @@ RespSteps Rename(Way way, std::string from, std::string to, RenameOptions option
     co_return;
   }
   if (from != to && std::ranges::none_of(found, IsPlaceholderReply)) {
-    // First there, then no more here: whoever is interrupted has it twice, and not lost.
     wire::ClientRequest load = LoadDumped(way.database(), to, found[0]);
     const auto loaded = co_await way.Ask(std::move(load));
     if (way.Failed(loaded)) co_return;
@@ -79,6 +79,7 @@ RespSteps Rename(Way way, std::string from, std::string to, RenameOptions option
 struct CopyOptions {
   uint32_t database = 0;
   bool replace = false;
+  bool is_in_program = false;
 };
 
 RespSteps Copy(Way way, std::string from, std::string to, CopyOptions options) {
@@ -95,6 +96,15 @@ RespSteps Copy(Way way, std::string from, std::string to, CopyOptions options) {
   if (way.Failed(found)) co_return;
   if (IsDumpOfNoKey(found[0]) || (NumberIn(found[1]) != 0 && !options.replace)) {
     way.Integer(0);
+    co_return;
+  }
+  if (!options.replace && !options.is_in_program) {
+    const auto creating = RespCreateIfAbsent(&way, options.database, to, found[0]);
+    const wire::ClientReply created = co_await creating;
+    if (created.result == kRespBatchAborted) co_return way.Integer(0);
+    way.pipeline().NoteRequest(node::BucketTable::RedisBucket(options.database), to);
+    way.pipeline().NoteWrite(created);
+    if (!way.Failed(created)) way.Integer(1);
     co_return;
   }
   wire::ClientRequest load = LoadDumped(options.database, to, found[0]);
@@ -199,7 +209,7 @@ void RespRunRename(const RespCall& call) {
 }
 
 void RespRunCopy(const RespCall& call) {
-  CopyOptions options{.database = call.client.database};
+  CopyOptions options{.database = call.client.database, .is_in_program = call.client.is_forwarded};
   for (size_t at = 3; at < call.arguments.size(); ++at) {
     if (WordIs(call.arguments[at], "REPLACE")) {
       options.replace = true;

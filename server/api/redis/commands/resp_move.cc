@@ -8,6 +8,8 @@
 // If the source changes nevertheless, the copy stays, because it cannot be told from a client's
 // write of the same content. Only in a destination without a log is an unchanged copy removed, so
 // that the MOVE can begin again.
+#include "server/api/redis/commands/resp_move.h"
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -39,10 +41,10 @@ class MovedKey {
   using Reply = Future<wire::ClientReply>;
 
   // `token`: as in node::MoveHolds; 0: the database's leader holds no keys.
-  MovedKey(const RespCall& call, uint32_t database, uint64_t token)
-      : front_(&call.front),
+  MovedKey(Front* front, uint32_t database, std::string key, uint64_t token)
+      : front_(front),
         database_(database),
-        key_(call.arguments[1]),
+        key_(std::move(key)),
         token_(token),
         has_conditions_(std::make_shared<bool>(true)) {}
 
@@ -63,6 +65,10 @@ class MovedKey {
   void Release() const {
     if (token_ == 0) return;
     front_->Submit(BatchOf(Step::kRelease, Request("EXISTS"), {}), [](wire::ClientReply&&) {});
+  }
+  void NoteWrite(const RespPipeline::Handle& pipeline, const wire::ClientReply& reply) const {
+    pipeline.NoteRequest(node::BucketTable::RedisBucket(database_), key_);
+    pipeline.NoteWrite(reply);
   }
   // The result of these two is kRespBatchAborted if their condition fails.
   Reply CreateIfAbsent(const wire::ClientReply& dump) const {
@@ -101,15 +107,15 @@ class MovedKey {
         std::move(batch), [front = front_, is_held = token_ != 0, has_conditions = has_conditions_,
                            request = std::move(request),
                            resolve = future.Callback()](wire::ClientReply&& reply) mutable {
-          // Beyond the limits of a transaction, and in a closed bucket, it has no condition.
+          // A closed bucket runs no batch, so its delete has no condition.
           const bool needs_request = reply.error ? reply.error->code == Code::kTooLarge ||
                                                        reply.error->code == Code::kInvalidArgument
                                                  : reply.result.starts_with('-');
-          if (needs_request && !is_held) {
+          if (needs_request && !is_held && !node::MayGrow(request)) {
             *has_conditions = false;
             return front->Submit(std::move(request), std::move(resolve));
           }
-          // With a log, that could delete an acknowledged write.
+          // Otherwise that could replace an acknowledged write.
           if (needs_request && !reply.error) {
             reply.error = Error{Code::kTooLarge, "the key is too large to move; copy it in parts"};
           }
@@ -163,7 +169,8 @@ RespSteps MoveHeldKey(RespSteps::Way way, MovedKey from, MovedKey to) {
     if (created.result == kRespBatchAborted) co_return way.Integer(0);
     if (way.Failed(created)) co_return;
     const wire::ClientReply deleted = co_await from.DeleteIfAt(revision);
-    way.pipeline().NoteWrite(deleted);
+    from.NoteWrite(way.pipeline(), deleted);
+    to.NoteWrite(way.pipeline(), created);
     if (deleted.error) {
       co_return way.TemporaryError(
           "EDDYUNKNOWN the key was copied, and may be in both databases; read both. Its deletion "
@@ -218,12 +225,17 @@ void RespRunMove(const RespCall& call) {
     // A closed database runs no batch, and the requests in its place would wait for their own hold.
     const bool holds =
         call.clients.logged_databases.test(each) && !call.clients.closed_databases[each];
-    return MovedKey(call, each, holds ? token : 0);
+    return MovedKey(&call.front, each, std::string(call.arguments[1]), holds ? token : 0);
   };
   RunSteps(call, MoveKey, key_in(call.client.database), key_in(target));
 }
 
 }  // namespace
+
+Future<wire::ClientReply> RespCreateIfAbsent(RespSteps::Way* way, uint32_t database,
+                                             std::string key, const wire::ClientReply& dump) {
+  return MovedKey(&way->front(), database, std::move(key), 0).CreateIfAbsent(dump);
+}
 
 std::span<const RespCommand> RespMoveCommands() {
   using enum RespCommand::Flag;

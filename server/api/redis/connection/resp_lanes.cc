@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "node/features/commands/reads/read_run.h"
+#include "server/api/redis/resp_error.h"
 
 namespace eddy::server {
 
@@ -72,12 +73,12 @@ void RespLanes::Add(Part part, wire::ClientRequest&& request, bool may_join_run)
   Operation& added = operations_[index];
   added.place = part.place;
   added.part = part.number;
-  added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
+  added.key_hash = Hash64(request.key);
   if (free_ != kNone) PrefetchObject(operations_[free_]);
   added.access = AccessOf(request);
   added.may_join_run = may_join_run && pacer_.KeysMax(part.place) > 1;
 
-  Lane& lane = (*lanes_)[added.lane];
+  Lane& lane = (*lanes_)[added.lane()];
   const bool has_entered = lane.waiting.first == kNone && lane.Enter(added.access);
   if (has_entered && MayLeaveAtOnce(added)) return Submit(index, std::move(request));
   added.request = std::move(request);
@@ -93,6 +94,26 @@ void RespLanes::Leave(Lane* lane) {
     } else {
       Append(&ready_, index);
     }
+  }
+}
+
+void RespLanes::RefuseWaiting(Lane* lane, uint64_t key_hash, const Error& cause) {
+  for (Queue waiting = std::exchange(lane->waiting, {}); waiting.first != kNone;) {
+    const uint32_t index = PopFirst(&waiting);
+    Operation& operation = operations_[index];
+    if (operation.key_hash != key_hash) {
+      Append(&lane->waiting, index);
+      continue;
+    }
+    operation.request = {};
+    host_.SettlePart(
+        {operation.place, operation.part},
+        {.error =
+             Error{Code::kBusy,
+                   "nothing done, because an earlier command on this key failed: " + cause.text}},
+        SentAs::kRead);
+    operation.next = std::exchange(free_, index);
+    --open_;
   }
 }
 
@@ -148,7 +169,7 @@ void RespLanes::OnReply(Queue sent, wire::ClientReply&& reply) {
   // A run has at least two reads.
   if (sent.first != sent.last) return EndRun(sent, reply);
   const Operation& operation = operations_[sent.first];
-  __builtin_prefetch(&(*lanes_)[operation.lane]);
+  __builtin_prefetch(&(*lanes_)[operation.lane()]);
   --submitted_;
   if (operation.access != Access::kRead) return End(sent.first, std::move(reply), SentAs::kWrite);
   --reads_submitted_;
@@ -186,10 +207,13 @@ void RespLanes::EndRun(Queue run, const wire::ClientReply& reply) {
 
 void RespLanes::End(uint32_t index, wire::ClientReply&& reply, SentAs sent_as) {
   Operation& operation = operations_[index];
+  if (reply.error && RespIsTemporary(*reply.error)) {
+    RefuseWaiting(&(*lanes_)[operation.lane()], operation.key_hash, *reply.error);
+  }
   host_.SettlePart({operation.place, operation.part}, std::move(reply), sent_as);
   operation.next = std::exchange(free_, index);
   --open_;
-  Leave(&(*lanes_)[operation.lane]);
+  Leave(&(*lanes_)[operation.lane()]);
   if (open_ == 0 && operations_.size() > limits_.kept_max) FreeOperations();
 }
 

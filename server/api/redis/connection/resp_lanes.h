@@ -6,6 +6,9 @@
 //
 //   Add ──▶ waits for its lane ──▶ ready ──▶ submitted, alone or in a run of reads ──▶ settled
 //
+// After a temporary error, the operations that wait for the same key are refused. Otherwise an LTRIM
+// would remove what a failed LRANGE has not returned.
+//
 // It has no socket and no clock, and its host bounds the number of operations. Loop thread only.
 #pragma once
 
@@ -79,10 +82,12 @@ class RespLanes {
     uint64_t place = 0;
     uint32_t part = 0;
     uint32_t next = kNone;  // in a queue, or in the free list
-    uint16_t lane = 0;
+    uint64_t key_hash = 0;
     Access access = Access::kRead;
     bool may_join_run = false;
     wire::ClientRequest request;  // while it waits, or is in a run
+
+    size_t lane() const { return key_hash % kLanes; }
   };
 
   // Different keys may share a lane. They then wait for each other needlessly, but cannot deadlock,
@@ -111,6 +116,7 @@ class RespLanes {
   bool SubmitRun();
   void EndRun(Queue run, const wire::ClientReply& reply);
   void End(uint32_t index, wire::ClientReply&& reply, SentAs sent_as);
+  void RefuseWaiting(Lane* lane, uint64_t key_hash, const Error& cause);
   void Leave(Lane* lane);
 
   Host& host_;

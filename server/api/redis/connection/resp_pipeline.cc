@@ -45,15 +45,6 @@ bool WaitsOnPurpose(const RespCommand& command, std::span<const std::string_view
   return (command.flags & RespCommand::kBlocks) != 0 || command.name.starts_with("WAIT");
 }
 
-// The sum of what each command has answered.
-int64_t SumOf(const std::vector<std::string>& results) {
-  int64_t sum = 0;
-  for (const std::string& result : results) {
-    if (const auto value = types::ReplyReader(result).Next()) sum += value->number;
-  }
-  return sum;
-}
-
 }  // namespace
 
 RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimits& limits)
@@ -97,6 +88,9 @@ RespPipeline::Place& RespPipeline::PushPlace() {
   place.version = version_;
   place.silent = silent_;
   place.reply_of = command_;
+  if (command_ != nullptr && (command_->flags & RespCommand::kReadOnly) == 0) {
+    places_with_writes_ = end_place_;
+  }
   if (input_age_ != nullptr) place.arrival = input_age_->arrival();
   return place;
 }
@@ -113,6 +107,7 @@ RespWriter RespPipeline::Answer() {
 
 void RespPipeline::EndCommand() {
   if (silent_ || has_failed()) Flush();
+  is_in_command_ = false;
   const auto start = std::exchange(answered_from_, std::nullopt);
   if (!start || statistics_ == nullptr || closed_ || *start >= outlet_->out()->size()) return;
   statistics_->CountReply(command_, std::string_view(*outlet_->out()).substr(*start));
@@ -233,7 +228,7 @@ void RespPipeline::Open(RespGather gather, size_t operations, RespRender render)
   place.render = render;
   place.operations = 0;
   place.open = static_cast<uint32_t>(operations);
-  if (gather != RespGather::kOne) place.results.resize(operations);
+  if (gather == RespGather::kValues) place.results.resize(operations);
 }
 
 bool RespPipeline::MayJoinRun(const wire::ClientRequest& request) const {
@@ -271,28 +266,36 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
               client_->database, batching_);
 }
 
-RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
-                                               std::vector<wire::ClientRequest> parts) {
-  return [anchor = anchor_, number = end_place_, gather,
-          parts = std::move(parts)](Finish finish) mutable {
+RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather, size_t count, MakePart make) {
+  return [anchor = anchor_, number = end_place_, gather, count,
+          make = std::move(make)](Finish finish) mutable {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr || pipeline->closed_) return;
     Place& place = pipeline->PlaceAt(number);
     place.gather = gather;
-    place.operations = static_cast<uint32_t>(parts.size());
+    place.operations = static_cast<uint32_t>(count);
     place.open += place.operations;
-    place.results.resize(parts.size());
-    for (uint32_t part = 0; part < parts.size(); ++part) {
-      pipeline->BeginOperation(number, part, std::move(parts[part]));
-    }
-    finish([](RespWriter* /*writer*/) {});
+    if (gather == RespGather::kValues) place.results.resize(count);
+    pipeline->parts_ = std::make_unique<Parts>(
+        Parts{number, place.operations, std::move(make), std::move(finish)});
+    pipeline->BeginParts();
   };
 }
 
-void RespPipeline::AnswerReplicas() {
-  Place& place = PushPlace();
-  place.tells_replicas = place.is_local = true;
-  Flush();
+void RespPipeline::BeginParts() {
+  Parts& parts = *parts_;
+  for (; parts.next < parts.count; ++parts.next) {
+    if (PlaceAt(parts.place).failed > 0) {
+      // The rest could take hours to time out.
+      TakeReply(parts.place, parts.next, false, {.error = Error{Code::kBusy, "nothing done"}});
+    } else if (lanes_.size() < limits_.commands_max) {
+      BeginOperation(parts.place, parts.next, parts.make(parts.next));
+    } else {
+      return;
+    }
+  }
+  const std::unique_ptr<Parts> ended = std::move(parts_);
+  ended->finish([](RespWriter* /*writer*/) {});
 }
 
 void RespPipeline::AnswerAndClose(std::string bytes) {
@@ -308,9 +311,16 @@ void RespPipeline::Close() {
   outlet_->CloseAfterFlush();
 }
 
+void RespPipeline::Handle::NoteRequest(std::string_view bucket,
+                                       std::optional<std::string_view> key) const {
+  if (anchor_ != nullptr && *anchor_ != nullptr && !only_reads_) {
+    (*anchor_)->writes_.NoteRequest(bucket, key);
+  }
+}
+
 void RespPipeline::Handle::NoteWrite(const wire::ClientReply& reply) const {
   if (anchor_ != nullptr && *anchor_ != nullptr && !only_reads_) {
-    (*anchor_)->last_answered_ = reply.answered;
+    (*anchor_)->writes_.NoteReply(reply);
   }
 }
 
@@ -364,6 +374,7 @@ bool RespPipeline::MaySend(size_t reads) {
 void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
   const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
   if (node::IsReadRun(request)) request.connection = client_->id;
+  if (request.IsWrite()) writes_.NoteRequest(request.bucket, request.key);
   front_->Submit(std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr || pipeline->closed_) return;
@@ -420,10 +431,12 @@ void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&&
 void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
                                   bool may_join_run) {
   request.connection = client_ == nullptr ? 0 : client_->id;
+  if (client_ != nullptr && request.IsWrite()) writes_.NoteRequest(request.bucket, request.key);
   lanes_.Add({place, part}, std::move(request), may_join_run);
 }
 
 void RespPipeline::SubmitReady() {
+  if (parts_ != nullptr && !closed_) BeginParts();
   while (!closed_ && lanes_.SubmitNext()) continue;
   if (order_ != nullptr && !order_->empty() && order_->Advance() && Flush()) outlet_->Wake();
 }
@@ -458,9 +471,8 @@ void RespPipeline::TakeReply(uint64_t number, uint32_t part, bool writes,
                              wire::ClientReply&& reply) {
   Place* const place = &PlaceAt(number);
   --place->open;
-  if (writes) {
-    place->answered = std::min(place->answered.value_or(UINT8_MAX), reply.answered);
-  }
+  place->writes |= writes;
+  if (writes) writes_.NoteReply(reply);
   if (place->open == 0) Complete(place);
   if (place->gather == RespGather::kValues && place->held_bytes > limits_.held_bytes_max) {
     reply.error =
@@ -473,6 +485,8 @@ void RespPipeline::TakeReply(uint64_t number, uint32_t part, bool writes,
     if (place->streamed) types::ReplyWriter(&place->results[part]).Error(place->error);
   } else if (place->gather == RespGather::kValues && place->failed > 0 && !place->streamed) {
     // The reply is the error.
+  } else if (place->gather == RespGather::kCount) {
+    if (const auto value = types::ReplyReader(reply.result).Next()) place->count += value->number;
   } else if (place->render != nullptr) {
     bytes = RespBytesOfReply(reply);
     place->reply = std::move(reply);
@@ -527,7 +541,7 @@ void RespPipeline::Complete(Place* place) {
 
 void RespPipeline::RenderError(const Place& place, RespWriter* writer) {
   if (place.operations <= 1) return writer->Error(place.error);
-  const bool has_written = place.answered && place.failed < place.operations;
+  const bool has_written = place.writes && place.failed < place.operations;
   writer->Error(fmt::format("{}; this affected {} of {} keys, the others are done",
                             has_written ? RespHalfDoneText(place.error) : place.error, place.failed,
                             place.operations));
@@ -552,13 +566,11 @@ void RespPipeline::StreamValues(Place* place) {
 void RespPipeline::Render(Place* place) {
   if (place->streamed) return StreamValues(place);
   RespWriter writer(outlet_->out(), place->version);
-  if (place->answered) last_answered_ = *place->answered;
   if (place->is_local && place->reply_of != nullptr && has_failed() &&
       order_->Refuses(first_place_ - 1)) {
     const std::string error = order_->ErrorInPlaceOf(*place->reply_of, place->bytes);
     if (!error.empty()) return writer.Error(error);
   }
-  if (place->tells_replicas) return writer.Integer(replicas_of_last_write());
   if (place->failed > 0) return RenderError(*place, &writer);
   if (place->render != nullptr) return place->render(place->reply, &writer);
   switch (place->gather) {
@@ -571,12 +583,18 @@ void RespPipeline::Render(Place* place) {
       for (const std::string& result : place->results) RespWriteReply(result, &writer);
       break;
     case RespGather::kCount:
-      writer.Integer(SumOf(place->results));
+      writer.Integer(place->count);
       break;
     case RespGather::kAll:
       writer.Simple("OK");
       break;
   }
+}
+
+bool RespPipeline::MayWriteFollow() {
+  if (has_failed()) return false;
+  return places_with_writes_ > first_place_ ||
+         (is_in_command_ ? has_successor_ : outlet_->UnreadBytes() > 0);
 }
 
 void RespPipeline::Review(Place* place, size_t start) {
@@ -585,6 +603,8 @@ void RespPipeline::Review(Place* place, size_t start) {
   if (reply.empty()) return;
   const bool is_error = reply.front() == '-';
   const bool is_lost = is_error && closes_on_unknown_ && RespEndsStandaloneConnection(reply);
+  if (is_error && !is_lost && RespInvitesRetry(reply) && MayWriteFollow())
+    RespForbidRetry(&out, start);
   if (is_error) RespUnquoteScriptReply(&out, start);
   if (statistics_ != nullptr) {
     statistics_->CountReply(place->reply_of, std::string_view(out).substr(start));

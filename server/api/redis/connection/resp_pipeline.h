@@ -25,6 +25,7 @@
 #include "base/limits.h"
 #include "base/time.h"
 #include "server/api/front.h"
+#include "server/api/redis/connection/awaited_writes.h"
 #include "server/api/redis/connection/resp_lanes.h"
 #include "server/api/redis/connection/resp_order.h"
 #include "server/api/redis/connection/resp_writer.h"
@@ -135,19 +136,19 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // replicated log at most 1.
   void Open(RespGather gather, size_t operations, RespRender render = nullptr);
   void Add(wire::ClientRequest&& request);
-  // Steps that do the same for the next place, so that a long reply is sent as its values arrive.
-  Steps StepsOfParts(RespGather gather, std::vector<wire::ClientRequest> parts);
-  // Answers with the number of replicas, other than the coordinator, that had acknowledged the last
-  // write before this place.
-  void AnswerReplicas();
-  // That number, as of the last reply that has left.
-  int64_t replicas_of_last_write() const { return last_answered_ > 0 ? last_answered_ - 1 : 0; }
+  // Steps that do the same for the next place. They make each request only when there is room for
+  // it, and send a long reply as its values arrive.
+  using MakePart = std::move_only_function<wire::ClientRequest(size_t index)>;
+  Steps StepsOfParts(RespGather gather, size_t count, MakePart make);
+  AwaitedWrites& writes() { return writes_; }
   // For steps, which send their requests themselves. It may outlive the pipeline.
   class Handle {
    public:
     explicit Handle(std::shared_ptr<RespPipeline*> anchor, bool only_reads = false)
         : anchor_(std::move(anchor)), only_reads_(only_reads) {}
-    // Does nothing for a read-only command, although its program is sent as a write.
+    // These two as in AwaitedWrites. They do nothing for a read-only command, although its program
+    // is sent as a write.
+    void NoteRequest(std::string_view bucket, std::optional<std::string_view> key) const;
     void NoteWrite(const wire::ClientReply& reply) const;
     // The steps are about to end with this error, which is temporary (RespIsTemporary).
     void NoteFailure(std::string_view error) const;
@@ -180,6 +181,7 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     command_ = command;
     batching_ = batching;
     has_successor_ = has_successor;
+    is_in_command_ = true;
     awaits_replies_ = false;
   }
   void EndCommand();
@@ -203,7 +205,6 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   struct Place {
     RespGather gather = RespGather::kOne;
     RespVersion version = RespVersion::k2;
-    bool tells_replicas = false;
     bool is_local = false;  // answered when it was parsed, without a request
     bool closes = false;
     bool silent = false;
@@ -215,11 +216,12 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     RespRender render = nullptr;
     wire::ClientReply reply;           // of one operation
     std::string bytes;                 // or the reply as it will be sent
-    std::vector<std::string> results;  // of several, by part
+    std::vector<std::string> results;  // of kValues, by part
     // How many of them have been sent, once the reply has begun. From then on, a failure is an
     // element of the array.
     std::optional<size_t> streamed;
-    std::optional<uint8_t> answered;  // the fewest replicas that acknowledged one of its writes
+    int64_t count = 0;  // of kCount
+    bool writes = false;
     size_t held_bytes = 0;
     InputAge::Arrival arrival;
     const RespCommand* reply_of = nullptr;
@@ -233,12 +235,22 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     }
   };
 
+  // Of StepsOfParts, until the last one has begun.
+  struct Parts {
+    uint64_t place = 0;
+    uint32_t count = 0;
+    MakePart make;
+    Finish finish;
+    uint32_t next = 0;
+  };
+
   Place& PlaceAt(uint64_t number) { return places_[number & (places_.size() - 1)]; }
   Place& PushPlace();
 
   bool MayJoinRun(const wire::ClientRequest& request) const;
   void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
                       bool may_join_run = false);
+  void BeginParts();
   void TakeReply(uint64_t number, uint32_t part, bool writes, wire::ClientReply&& reply);
   // Sends the replies and requests that have waited for a reply of the node.
   void Continue();
@@ -250,6 +262,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   void StreamValues(Place* place);
   bool streams() { return Awaits() && PlaceAt(first_place_).streamed; }
   void RenderError(const Place& place, RespWriter* writer);
+  // Whether a write may run behind the place that is leaving, or behind the current command.
+  bool MayWriteFollow();
   // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
   void Review(Place* place, size_t start);
   // False once the connection closes: touch nothing after that.
@@ -294,7 +308,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   RespVersion version_ = RespVersion::k2;
   bool ending_ = false;  // the last reply has its place
   bool closed_ = false;
-  uint8_t last_answered_ = 0;  // as of the last place that left
+  AwaitedWrites writes_;
+  uint64_t places_with_writes_ = 0;  // all later ones only read
 
   // The places [first_place_, end_place_), at their number modulo the size (a power of two).
   std::vector<Place> places_;
@@ -311,10 +326,12 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 
   RespLanes lanes_;
+  std::unique_ptr<Parts> parts_;
   bool allows_runs_ = false;
 
   const RespBatchLimits* batching_ = nullptr;
   bool has_successor_ = false;
+  bool is_in_command_ = false;
   std::unique_ptr<RespOrder> order_;  // null until there is a command for a log
   uint64_t batches_sent_ = 0;
 };

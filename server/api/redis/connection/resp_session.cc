@@ -48,6 +48,13 @@ bool MayRunLate(const RespCommand& command) {
   return !command.name.ends_with("PUBLISH") && command.name != "SCRIPT|FLUSH";
 }
 
+// Only a bounded number of its keys are in flight.
+bool RunsInParts(const RespCommand& command) {
+  static constexpr auto kNames =
+      std::to_array<std::string_view>({"DEL", "EXISTS", "MGET", "TOUCH", "UNLINK"});
+  return std::ranges::count(kNames, command.name) > 0;
+}
+
 class RespSession final : public Session {
  public:
   RespSession(Front* front, Outlet* outlet, RespOptions options)
@@ -249,7 +256,8 @@ class RespSession final : public Session {
     }
     // Each key is an operation. The node would refuse some, and leave the command half done.
     constexpr size_t kCommandKeysMax = 65'536;
-    if (words.size() > kCommandKeysMax && RespKeysOf(*command, words).size() > kCommandKeysMax) {
+    if (words.size() > kCommandKeysMax && !RunsInParts(*command) &&
+        RespKeysOf(*command, words).size() > kCommandKeysMax) {
       reject();
       return call.Error(
           fmt::format("ERR a command takes up to {} keys; send several", kCommandKeysMax));

@@ -56,14 +56,23 @@ RespPenalised PenalisedMembersOf(const RespCall& call) {
   return penalised;
 }
 
-// The ranges for which each set of nodes answers, in order of the first of them.
-std::vector<std::pair<std::vector<ring::MemberIndex>, std::vector<ring::SlotRange>>> Shards(
-    const std::vector<RespSlotRange>& ranges) {
-  std::map<std::vector<ring::MemberIndex>, std::vector<ring::SlotRange>> shards;
+struct RespShard {
+  std::vector<ring::MemberIndex> nodes;  // the master, then the replicas of all of its slots
+  std::vector<ring::SlotRange> slots;
+};
+
+// By master.
+std::map<ring::MemberIndex, RespShard> Shards(const std::vector<RespSlotRange>& ranges) {
+  std::map<ring::MemberIndex, RespShard> shards;
   for (const RespSlotRange& range : ranges) {
-    shards[range.nodes].push_back({range.first, range.last});
+    RespShard& shard =
+        shards.try_emplace(range.nodes.front(), RespShard{range.nodes, {}}).first->second;
+    std::erase_if(shard.nodes, [&](ring::MemberIndex node) {
+      return std::ranges::count(range.nodes, node) == 0;
+    });
+    shard.slots.push_back({range.first, range.last});
   }
-  return {shards.begin(), shards.end()};
+  return shards;
 }
 
 // Where the client reaches a member. The status has what the member announces, the layout does not.
@@ -274,7 +283,8 @@ static void RespRunClusterShards(const RespCall& call) {
   const auto shards = Shards(ring.ranges);
   RespWriter writer = call.pipeline.Answer();
   writer.Array(shards.size());
-  for (const auto& [nodes, slots] : shards) {
+  for (const auto& [master, shard] : shards) {
+    const auto& [nodes, slots] = shard;
     writer.Map(2);
     writer.Bulk("slots");
     writer.Array(2 * slots.size());
@@ -285,8 +295,7 @@ static void RespRunClusterShards(const RespCall& call) {
     writer.Bulk("nodes");
     writer.Array(nodes.size());
     for (const ring::MemberIndex index : nodes) {
-      const RespEndpoint node =
-          EndpointOf(ring.layout.member(index), ring.status, index == nodes.front());
+      const RespEndpoint node = EndpointOf(ring.layout.member(index), ring.status, index == master);
       writer.Map(7);
       writer.Bulk("id");
       writer.Bulk(node.id);
@@ -297,7 +306,7 @@ static void RespRunClusterShards(const RespCall& call) {
       writer.Bulk("endpoint");
       writer.Bulk(node.host);
       writer.Bulk("role");
-      writer.Bulk(index == nodes.front() ? "master" : "replica");
+      writer.Bulk(index == master ? "master" : "replica");
       writer.Bulk("replication-offset");
       writer.Integer(0);
       writer.Bulk("health");

@@ -185,10 +185,8 @@ std::string ReplicationSection(const RespInfoFacts& facts) {
     return "role:slave\r\nmaster_link_status:down\r\nconnected_slaves:0\r\nmaster_repl_offset:"
            "0\r\n";
   }
-  const auto others =
-      std::ranges::count_if(facts.status.members, [&](const wire::MemberStatus& member) {
-        return member.reachable && member.id != facts.status.node;
-      });
+  // As many as WAIT can reach, because Redisson waits for that number.
+  const int others = std::max(facts.replicas - 1, 0);
   return fmt::format("role:master\r\nconnected_slaves:{}\r\nmaster_repl_offset:0\r\n", others);
 }
 
@@ -305,6 +303,10 @@ static void RespRunInfo(const RespCall& call) {
   // INFO on every connection, but CLIENT and CONFIG only on those for data.
   const bool is_sentinel = call.client.asked_sentinel && !call.client.left_sentinel;
   const uint32_t database = call.client.database;
+  const uint8_t replicas =
+      is_healthy && IsWanted("Replication", sections)
+          ? call.front.AvailableReplicasOf(node::BucketTable::RedisBucket(database))
+          : 0;
   // A node that is starting can count nothing, and clients wait to hear that it has started. A
   // script cannot wait.
   const bool can_count =
@@ -313,9 +315,16 @@ static void RespRunInfo(const RespCall& call) {
   const bool counts_bytes =
       can_count && IsWanted(kMemory, sections) && call.clients.size_limits().Of(database).bytes > 0;
   if (!counts_keys && !counts_bytes) {
-    return call.pipeline.Answer().Verbatim(RespInfoText(
-        {status, call.clients, call.client.port, {}, 1, is_healthy, is_sentinel, database},
-        sections));
+    return call.pipeline.Answer().Verbatim(RespInfoText({status,
+                                                         call.clients,
+                                                         call.client.port,
+                                                         {},
+                                                         1,
+                                                         is_healthy,
+                                                         is_sentinel,
+                                                         database,
+                                                         replicas},
+                                                        sections));
   }
   const bool is_named = std::ranges::any_of(sections, [](std::string_view section) {
     return WordIs(section, kKeyspace) || WordIs(section, kMemory);
@@ -323,7 +332,7 @@ static void RespRunInfo(const RespCall& call) {
   call.clients.keyspace().Tell(
       &call.front, is_named || counts_bytes,
       [front = &call.front, clients = &call.clients, port = call.client.port, is_healthy,
-       is_sentinel, database, answer = call.pipeline.AnswerLater(),
+       is_sentinel, database, replicas, answer = call.pipeline.AnswerLater(),
        names = std::vector<std::string>(sections.begin(), sections.end())](
           const RespKeyspace::Counts& keys) mutable {
         answer([&](RespWriter* writer) {
@@ -332,7 +341,7 @@ static void RespRunInfo(const RespCall& call) {
           const auto bytes = static_cast<uint64_t>(keys[database].value_or(RespKeyCount()).bytes);
           writer->Verbatim(
               RespInfoText({now, *clients, port, keys, ShareOfKeys(port, front->layout(), now),
-                            is_healthy, is_sentinel, database, bytes},
+                            is_healthy, is_sentinel, database, replicas, bytes},
                            wanted));
         });
       });
@@ -421,7 +430,8 @@ static void RespRunWait(const RespCall& call) {
   const auto replicas = types::ParseInteger(call.arguments[1]);
   if (!replicas) return call.Error(types::kNotAnInteger);
   if (const auto timeout = TimeoutOfWait(call)) {
-    call.clients.replica_waits().Begin(&call.front, &call.client, *replicas, *timeout);
+    call.pipeline.RunAlone(
+        call.clients.replica_waits().StepsOfWait(&call.front, &call.client, *replicas, *timeout));
   }
 }
 

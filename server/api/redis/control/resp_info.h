@@ -23,6 +23,7 @@ struct RespInfoFacts {
   bool is_healthy = true;       // see server/api/redis/resp_health.h
   bool is_sentinel = false;     // the client takes this node for a Sentinel
   uint32_t database = 0;        // that the client has selected
+  uint8_t replicas = 0;         // of that one, as in Front::AvailableReplicasOf
   uint64_t database_bytes = 0;  // of that one, if it has a size limit
 };
 

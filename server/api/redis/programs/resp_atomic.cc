@@ -1,14 +1,19 @@
 #include "server/api/redis/programs/resp_atomic.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <fmt/core.h>
+
 #include "base/limits.h"
 #include "base/text/words.h"
 #include "node/features/commands/write_size.h"
+#include "node/routing/bucket.h"
+#include "ring/token.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/resp_access.h"
 
@@ -38,31 +43,61 @@ bool CallSortsByPattern(const RespCall& call) {
                              [](std::string_view word) { return word.contains('*'); });
 }
 
+bool CallIsInOneSlot(const RespCall& call, const std::vector<RespKey>& keys) {
+  if (node::BucketTable::RedisBucket(call.client.database).starts_with(ring::kTogetherPrefix))
+    return true;
+  const uint16_t slot = ring::SlotOf(keys.front().key);
+  return std::ranges::all_of(keys,
+                             [&](const RespKey& key) { return ring::SlotOf(key.key) == slot; });
+}
+
 bool CallIsForCache(const RespCall& call) {
   return call.clients.size_limits().Of(call.client.database).evicts();
 }
 
-// Whether nothing was written, and the steps may succeed where the program has failed.
-bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool needs_no_room) {
-  if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
-  const Error& error = *reply.error;
-  // So many keys may never fit into the leader's queue, or into one deadline.
-  if (error.code == Code::kBusy || error.code == Code::kTimeout ||
-      error.code == Code::kUnavailable) {
-    return keys > kAtomicKeysMax;
-  }
-  // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
-  // allows reads and deletes.
-  return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
-         (needs_no_room && error.code == Code::kInvalidArgument);
+// Whether the steps are safe while other clients write between them.
+bool MayRunStepwise(const RespCall& call) {
+  // These treat each key by itself, only add, or bring conditions of their own.
+  static constexpr auto kNames =
+      std::to_array<std::string_view>({"COPY", "LMOVE", "MSET", "PFMERGE", "RPOPLPUSH"});
+  if (RespNeedsNoRoom(call) || std::ranges::count(kNames, call.command.name) > 0) return true;
+  const size_t keys = RespKeysOf(call.command, call.arguments).size();
+  if (keys < 2 || call.command.name != "MSETEX") return keys < 2;
+  return std::ranges::none_of(call.arguments.subspan(2 + 2 * keys), [](std::string_view option) {
+    return WordIs(option, "NX") || WordIs(option, "XX");
+  });
 }
 
 struct AtomicCommand {
   RespProgram program;
   std::vector<std::string> keys;
   bool needs_no_room = false;
+  bool only_reads = false;
   bool is_for_cache = false;
+  bool has_log = false;
+  bool may_run_stepwise = false;
 };
+
+// Whether nothing was written, and the steps may succeed where the program has failed.
+bool NeedsSteps(const wire::ClientReply& reply, const AtomicCommand& command) {
+  if (!command.may_run_stepwise) return false;
+  if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
+  const Error& error = *reply.error;
+  // Single reads and deletes need neither a leader nor room on its disk.
+  if (!command.has_log && command.needs_no_room) {
+    return command.only_reads || error.code != Code::kUnknownOutcome;
+  }
+  // So many keys may never fit into the leader's queue, or into one deadline. A single key is that
+  // of a SORT, whose patterns can name any number.
+  if (error.code == Code::kBusy || error.code == Code::kTimeout ||
+      error.code == Code::kUnavailable) {
+    return command.keys.size() > kAtomicKeysMax || command.keys.size() == 1;
+  }
+  // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
+  // allows reads and deletes.
+  return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
+         (command.needs_no_room && error.code == Code::kInvalidArgument);
+}
 
 // Takes the command's words.
 wire::ClientRequest TakeRequestOf(AtomicCommand* command) {
@@ -79,11 +114,11 @@ RespSteps SendAsProgram(RespSteps::Way way, AtomicCommand command, RespPipeline:
   wire::ClientRequest request = TakeRequestOf(&command);
   const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
-  // A single key is that of a SORT, whose patterns can name any number.
-  const size_t keys_max = command.keys.size() == 1 ? SIZE_MAX : command.keys.size();
-  if (NeedsSteps(reply, keys_max, command.needs_no_room)) {
+  if (NeedsSteps(reply, command)) {
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
+  } else if (reply.error && reply.error->reason == Reason::kCrossSlot) {
+    way.Error(kRespCrossSlot);
   } else if (reply.error) {
     way.Failed(replies);
   } else {
@@ -94,10 +129,14 @@ RespSteps SendAsProgram(RespSteps::Way way, AtomicCommand command, RespPipeline:
 void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
   RespRunInOrder(call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
                  KeysOfCall(call), [&](RespProgram program, std::vector<std::string> keys) {
-                   AtomicCommand command{.program = std::move(program),
-                                         .keys = std::move(keys),
-                                         .needs_no_room = RespNeedsNoRoom(call),
-                                         .is_for_cache = CallIsForCache(call)};
+                   AtomicCommand command{
+                       .program = std::move(program),
+                       .keys = std::move(keys),
+                       .needs_no_room = RespNeedsNoRoom(call),
+                       .only_reads = (call.command.flags & RespCommand::kReadOnly) != 0,
+                       .is_for_cache = CallIsForCache(call),
+                       .has_log = call.pipeline.has_log(),
+                       .may_run_stepwise = MayRunStepwise(call)};
                    return StepsOf(call, SendAsProgram, std::move(command), std::move(stepwise));
                  });
 }
@@ -106,7 +145,6 @@ void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
 
 bool RespCanRunAtomically(const RespCall& call) {
   if (call.client.is_forwarded || call.arguments.size() <= 2) return false;
-  if (!call.pipeline.has_log() && RespNeedsNoRoom(call)) return false;
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<RespKey> keys = RespKeysOf(call.command, call.arguments);
@@ -116,12 +154,23 @@ bool RespCanRunAtomically(const RespCall& call) {
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
   }
   if (keys.size() > kAtomicKeysMax || bytes > kValueBytesMax) return false;
-  const bool is_eventual = call.clients.eventual_databases.contains(call.client.database);
-  return !is_eventual || RespLieTogether(call.client.database, KeysOfCall(call));
+  // Reads and deletes are not worth the locks of a transaction across slots.
+  const bool may_span_slots =
+      !call.clients.eventual_databases.contains(call.client.database) && !RespNeedsNoRoom(call);
+  return may_span_slots || CallIsInOneSlot(call, keys);
 }
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
   if (RespCanRunAtomically(call)) return RunAsProgram(call, std::move(stepwise));
+  if (!call.client.is_forwarded && !MayRunStepwise(call)) {
+    const bool is_eventual = call.clients.eventual_databases.contains(call.client.database);
+    if (is_eventual && !CallIsInOneSlot(call, RespKeysOf(call.command, call.arguments))) {
+      return call.Error(kRespCrossSlot);
+    }
+    return call.Error(fmt::format(
+        "ERR nothing done: '{}' is too large to run atomically; send fewer or smaller keys",
+        call.command.LowerName()));
+  }
   if (!call.pipeline.has_log() || !call.pipeline.is_pipelined()) {
     return call.pipeline.RunAlone(std::move(stepwise));
   }

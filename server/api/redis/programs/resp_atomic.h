@@ -1,9 +1,8 @@
-// Commands that write several keys, or write one key with data from others. Their steps
-// (server/api/redis/programs/resp_steps.h) run as one program at the key leader, as inside EXEC, if
-// the keys share a hash slot or the database is linearizable. Otherwise, and if the command is too
-// large for a program, this node sends the steps one by one. A database with a replicated log
-// behaves like one server, so there the other commands on several keys are programs too. Loop
-// thread only.
+// Commands on several keys. Their steps (server/api/redis/programs/resp_steps.h) run as one program
+// at the key leader, as inside EXEC, if the keys share a hash slot or the database is linearizable.
+// Otherwise, and if the command is too large for a program, this node sends the steps one by one,
+// provided that no other client's write can be lost between them. Any other command is refused.
+// Loop thread only.
 #pragma once
 
 #include <utility>
@@ -13,11 +12,10 @@
 
 namespace eddy::server {
 
-// False also for a call that is part of a program already, for one with a single key, and without a
-// replicated log for one that only reads or removes, such as MGET and DEL.
+// False also for a call that is part of a program already, and for one with a single key.
 bool RespCanRunAtomically(const RespCall& call);
-// Sends the call as a program, which calls its handler again at the leader. Runs `stepwise`
-// instead if that is not possible.
+// Sends the call as a program, which calls its handler again at the leader. If that is not
+// possible, it runs `stepwise` instead, or refuses the call.
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
 
 // As RunSteps.

@@ -59,8 +59,10 @@ RespDigested DigestedFor(const RespCall& call, const RespProgram& program,
                          const std::vector<std::string>& keys) {
   static constexpr auto kOverwrites = std::to_array<std::string_view>(
       {"DEL", "GETDEL", "GETSET", "MSET", "PSETEX", "SET", "SETEX", "SETNX", "UNLINK"});
-  const RespTrackingMode* const mode = NoLoopModeOf(call);
+  const RespTrackingMode* const mode = call.clients.tracking().ModeOf(call.client);
   if (mode == nullptr || keys.size() > kDigestedKeysMax) return {};
+  const bool is_broadcast = mode->keys == RespTrackingMode::Keys::kBroadcast;
+  if (!mode->no_loop && (is_broadcast || !program.tracked || program.is_transaction)) return {};
   bool writes = false;
   bool derives = false;
   for (const std::string& packed : program.commands) {
@@ -73,9 +75,13 @@ RespDigested DigestedFor(const RespCall& call, const RespProgram& program,
   if (!writes) return {};
   // In the other modes Redis stops tracking a key that the client has changed, so a client cannot
   // rely on what it has cached of that key before.
-  return {.keys = keys,
-          .client = call.client.id,
-          .needs_history = derives && mode->keys == RespTrackingMode::Keys::kBroadcast};
+  RespDigested digested{
+      .keys = keys, .client = call.client.id, .needs_history = derives && is_broadcast};
+  if (mode->no_loop) return digested;
+  for (const std::string& key : keys) {
+    digested.were_read.push_back(call.clients.tracking().HasRead(call.client, key));
+  }
+  return digested;
 }
 
 void BeginOwnWrites(const RespProgramHost& host, const RespProgram& program) {
@@ -109,12 +115,26 @@ void EndTracked(const RespProgramHost& host, const RespProgram& program, std::st
   std::vector<std::string_view> digests =
       UnpackWords(packed).value_or(std::vector<std::string_view>());
   const std::vector<std::string>& keys = program.digested.keys;
-  if (digests.size() != 2 * keys.size()) digests.assign(2 * keys.size(), {});
+  std::string_view overwritten;
+  if (digests.size() == 2 * keys.size() + 1) {
+    overwritten = digests.back();
+    digests.pop_back();
+  }
+  const std::vector<bool>& were_read = program.digested.were_read;
+  if (digests.size() != 2 * keys.size() ||
+      (!were_read.empty() && overwritten.size() != keys.size())) {
+    digests.assign(2 * keys.size(), {});
+    overwritten = {};
+  }
+  RespTracking& tracking = host.clients->tracking();
   for (size_t i = 0; i < keys.size(); ++i) {
-    host.clients->tracking().own_writes().End(
-        {program.digested.client, program.database, keys[i]},
-        {std::string(digests[i]), std::string(digests[keys.size() + i])},
-        program.digested.needs_history, host.front->now().monotonic);
+    const OwnWrites::Key key{program.digested.client, program.database, keys[i]};
+    const OwnWrites::Digests seen{std::string(digests[i]), std::string(digests[keys.size() + i])};
+    const bool outdates_read =
+        !were_read.empty() && seen.before != seen.after && (were_read[i] || overwritten[i] == '1');
+    if (outdates_read) tracking.Invalidate(key);
+    tracking.own_writes().End(key, seen, program.digested.needs_history,
+                              host.front->now().monotonic);
   }
 }
 
@@ -434,7 +454,6 @@ wire::ClientRequest RespRequestOfViews(const RespProgram& program,
 
 void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::string> keys) {
   program = RespProgramOf(call, std::move(program));
-  program.digested = DigestedFor(call, program, keys);
   const auto is_script = [](const std::string& packed) {
     return RespIsScript(*FindRespCommand(*UnpackWords(packed)));
   };
@@ -442,6 +461,7 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
   if (tracking.ModeOf(call.client) != nullptr && std::ranges::any_of(program.commands, is_script)) {
     program.tracked = tracking.BeginScript(call);
   }
+  program.digested = DigestedFor(call, program, keys);
   const RespProgramHost host{
       .front = &call.front, .clients = &call.clients, .authority = call.options.authority};
   RespRunInOrder(call, std::move(program), std::move(keys),

@@ -40,12 +40,15 @@ struct RespListed {
 // Takes a program without keys to the leader of a replicated log.
 inline constexpr std::string_view kRespAnyKey = "*";
 
-// For a client that tracks with NOLOOP (server/api/redis/pubsub/own_writes.h).
+// For a client that tracks with NOLOOP, and for the scripts of other tracking clients
+// (server/api/redis/pubsub/own_writes.h).
 struct RespDigested {
   std::vector<std::string> keys = {};  // the reply begins with their digests
-  // These two stay on the client's node.
+  // These stay on the client's node.
   uint64_t client = 0;
   bool needs_history = false;
+  // Without NOLOOP, for each key: whether the client may have cached it before.
+  std::vector<bool> were_read = {};
 };
 
 struct RespProgram {
@@ -122,7 +125,8 @@ inline constexpr std::string_view kRespTooEarly = "-EDDYEARLY\r\n";
 // Of its reply: the keys of this pattern are to be listed, and it is to run again with them.
 std::optional<std::string> RespPatternLackingIn(std::string_view reply);
 
-// The start of a reply: for each digested key, what kDigestCommand answered before and after.
+// The start of a reply: for each digested key, what kDigestCommand answered before and after. With
+// RespProgram::tracked, a last word has a '1' for each key that was written after a read of it.
 std::string RespDigestsLine(std::span<const std::string> digests);
 
 // The start of a reply, before that: the keys that scripts have read without declaring them.

@@ -90,6 +90,9 @@ class RespProgramDoor final : public Front, public Outlet {
     published_.push_back(std::move(publication));
   }
   wire::NodeStatus Status() override { return node_->Status(); }
+  uint8_t AvailableReplicasOf(std::string_view bucket) override {
+    return node_->AvailableReplicasOf(bucket);
+  }
   std::string Metrics(bool /*with_names*/) override { return {}; }
   const ring::Layout& layout() override { return node_->layout(); }
   // The time of a replicated log may be ahead of this node's clock.
@@ -222,6 +225,14 @@ class ProgramRun final : LuaHost {
   bool is_batch() const { return !program_.is_transaction && program_.commands.size() > 1; }
   // Only with RespProgram::tracked.
   const std::set<std::string>& undeclared_reads() const { return undeclared_reads_; }
+  std::string OverwrittenReads() const {
+    std::string flags;
+    for (const std::string& key : program_.digested.keys) {
+      const auto read = reads_.find(key);
+      flags += read != reads_.end() && read->second ? '1' : '0';
+    }
+    return flags;
+  }
   bool timed_out() const { return timed_out_; }
   bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
@@ -456,14 +467,26 @@ class ProgramRun final : LuaHost {
     return RespDenial(host_.authority, asker(), *command, words);
   }
 
+  void NoteTrackedKeys(const RespCommand& command, Words words) {
+    const std::vector<RespKey> keys = RespKeysOf(command, words);
+    for (const RespKey& key : keys) {
+      if ((command.flags & RespCommand::kReadOnly) != 0) {
+        undeclared_reads_.emplace(key.key);
+        reads_.emplace(key.key, false);
+      } else if (const auto read = reads_.find(key.key); read != reads_.end()) {
+        read->second = true;
+      }
+    }
+    if (command.name != "FLUSHDB") return;
+    for (auto& [key, is_overwritten] : reads_) is_overwritten = true;
+  }
+
   std::string Call(Words words, RespVersion version) override {
     const RespCommand* const command = FindRespCommand(words);
     const std::string why_not = WhyNot(command, words);
     if (why_not.empty()) {
       ++calls_[command];
-      if (program_.tracked && (command->flags & RespCommand::kReadOnly) != 0) {
-        for (const RespKey& key : RespKeysOf(*command, words)) undeclared_reads_.emplace(key.key);
-      }
+      if (program_.tracked) NoteTrackedKeys(*command, words);
       return RunCommand(*command, words, version);
     }
     door_.pipeline().Answer().Error(why_not);
@@ -485,6 +508,7 @@ class ProgramRun final : LuaHost {
   RespOptions options_;
   std::optional<std::string> lacks_listed_;
   std::set<std::string> undeclared_reads_;
+  std::map<std::string, bool, std::less<>> reads_;  // with whether a write has followed
   std::map<std::string, std::multimap<uint64_t, std::string>> scans_;  // by pattern and cursor
   std::map<const RespCommand*, size_t> calls_;                         // by scripts
   Duration scripts_took_{};    // CPU time of those that have ended
@@ -609,6 +633,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   }
   RespQuoteScriptReply(&output.reply);
   AppendDigests(program, input.keys, &digests);
+  if (!digests.empty() && program.tracked) digests.push_back(run.OverwrittenReads());
   if (!digests.empty()) output.reply.insert(0, RespDigestsLine(digests));
   if (!run.undeclared_reads().empty()) {
     output.reply.insert(0, RespReadsLine(run.undeclared_reads()));

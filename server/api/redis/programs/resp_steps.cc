@@ -16,7 +16,6 @@ RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests)
   struct Gathered {
     std::vector<wire::ClientReply> replies;
     size_t count = 0;
-    uint8_t fewest_answered = UINT8_MAX;
     std::move_only_function<void(std::vector<wire::ClientReply>)> resolve;
   };
   Asking asking;
@@ -26,12 +25,10 @@ RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests)
   if (requests.empty()) gathered->resolve({});
   for (size_t i = 0; i < requests.size(); ++i) {
     const bool writes = requests[i].IsWrite();
+    if (writes) pipeline_.NoteRequest(requests[i].bucket, requests[i].key);
     front_->Submit(std::move(requests[i]),
                    [gathered, i, writes, handle = pipeline_](wire::ClientReply&& reply) {
-                     if (writes && reply.answered <= gathered->fewest_answered) {
-                       gathered->fewest_answered = reply.answered;
-                       handle.NoteWrite(reply);
-                     }
+                     if (writes) handle.NoteWrite(reply);
                      gathered->replies[i] = std::move(reply);
                      if (++gathered->count < gathered->replies.size()) return;
                      gathered->resolve(std::move(gathered->replies));
@@ -43,6 +40,7 @@ RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests)
 RespSteps::Asking RespSteps::Way::Ask(wire::ClientRequest request) {
   Asking asking;
   const bool writes = request.IsWrite();
+  if (writes) pipeline_.NoteRequest(request.bucket, request.key);
   front_->Submit(std::move(request), [resolve = asking.Callback(), writes,
                                       handle = pipeline_](wire::ClientReply&& reply) {
     if (writes) handle.NoteWrite(reply);

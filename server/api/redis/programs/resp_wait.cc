@@ -9,10 +9,17 @@
 
 #include "base/text/words.h"
 #include "model/types/reply.h"
+#include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/resp_error.h"
 
 namespace eddy::server {
+
+static void NoteWriteOfWait(const RespClient& client, const wire::ClientReply& reply) {
+  const RespPipeline::Handle pipeline = client.pipeline->handle();
+  pipeline.NoteRequest(node::BucketTable::RedisBucket(client.database), std::nullopt);
+  pipeline.NoteWrite(reply);
+}
 
 namespace {
 
@@ -163,7 +170,7 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
 void RespWait::Taken(size_t source, wire::ClientReply reply) {
   takes_ = false;
   if (!reply.error && RespIsNull(reply.result)) return Proceed();
-  if (client_ != nullptr) client_->pipeline->handle().NoteWrite(reply);
+  if (client_ != nullptr) NoteWriteOfWait(*client_, reply);
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.emplace(source, std::move(reply.result));
   } else {
@@ -180,7 +187,7 @@ void RespWait::End(const wire::ClientReply& reply) {
   const bool over = reply.waiting == wire::Waiting::kOver;
   // This node is stopping: clients go elsewhere when a connection ends.
   if (over && reply.error) return client->pipeline->Close();
-  if (!over && !is_apart_) client->pipeline->handle().NoteWrite(reply);
+  if (!over && !is_apart_) NoteWriteOfWait(*client, reply);
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && IsStarting(front_.Status());
   if (reply.error && RespIsTemporary(*reply.error)) {

@@ -1,4 +1,5 @@
-// Tells a client's own writes from those of others, for CLIENT TRACKING with NOLOOP. The change
+// Tells a client's own writes from those of others, for CLIENT TRACKING with NOLOOP, and for a
+// script that writes a key and then reads it. The change
 // feed does not say who wrote. So such a client's writes report a digest of what they leave in each
 // key, and a reported change counts as the client's own if the key still has that digest:
 //

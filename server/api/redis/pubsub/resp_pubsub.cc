@@ -74,9 +74,8 @@ void RespRunPublish(const RespCall& call) {
   }
   const int64_t remote =
       call.clients.channels().RemoteReceivers(call.client, call.arguments[1], sharded);
-  // A subscriber of one Redis server finds what the publisher has written before.
-  const bool keeps_order = call.client.port == RespPort::kStandalone || call.pipeline.has_log();
-  if (keeps_order && call.pipeline.Awaits()) {
+  // A subscriber finds what the publisher has written before.
+  if (call.pipeline.Awaits()) {
     return call.pipeline.RunAlone([remote, front = &call.front, channels = &call.clients.channels(),
                                    publication = wire::Publication{.channel = channel,
                                                                    .message = std::string(message),

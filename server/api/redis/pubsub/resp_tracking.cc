@@ -49,7 +49,7 @@ RespTracking::RespTracking(const std::map<uint64_t, RespClient*>* clients,
     : clients_(*clients),
       channels_(*channels),
       own_writes_(std::bind_front(&RespTracking::ReadDigest, this),
-                  std::bind_front(&RespTracking::TellOfOthersWrite, this)) {}
+                  std::bind_front(&RespTracking::Invalidate, this)) {}
 
 void RespTracking::Begin(const RespCall& call, RespTrackingMode mode) {
   if (mode.keys == RespTrackingMode::Keys::kBroadcast) broadcast_.insert(call.client.id);
@@ -156,7 +156,11 @@ void RespTracking::Note(const RespCall& call) {
   // precede its replies anyway.
   const bool tells_early = !tracker.mode.no_loop && !FollowsLog(call.client.database);
   for (const Touch& touch : touched) {
-    if (touch.writes && tells_early && kept_.contains(touch.key)) Changed(touch.key);
+    // A digested script tells with its reply, and only if it has changed the key.
+    const bool is_digested =
+        is_script && own_writes_.IsOpen({call.client.id, call.client.database, touch.key});
+    if (touch.writes && tells_early && !is_digested && kept_.contains(touch.key))
+      Changed(touch.key);
   }
   for (const Touch& touch : touched) {
     if (!touch.reads || !MayKeep(tracker.mode, touch.key)) continue;
@@ -331,7 +335,12 @@ void RespTracking::ReadDigest(const OwnWrites::Key& key,
       [done = std::move(done)](const wire::ClientReply& reply) { done(reply.result); });
 }
 
-void RespTracking::TellOfOthersWrite(const OwnWrites::Key& key) {
+bool RespTracking::HasRead(const RespClient& client, const std::string& key) const {
+  const auto kept = kept_.find(key);
+  return kept != kept_.end() && kept->second.readers.contains(client.id);
+}
+
+void RespTracking::Invalidate(const OwnWrites::Key& key) {
   const auto kept = kept_.find(key.name);
   if (kept != kept_.end()) bytes_ -= kReaderBytes * kept->second.readers.erase(key.client);
   Tell(key.client, key.name);

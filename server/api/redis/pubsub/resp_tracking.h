@@ -80,6 +80,9 @@ class RespTracking {
                  std::span<const std::string_view> keys);
 
   OwnWrites& own_writes() { return own_writes_; }
+  bool HasRead(const RespClient& client, const std::string& key) const;
+  // Tells this one client, which then no longer counts as a reader of the key.
+  void Invalidate(const OwnWrites::Key& key);
 
   // After its reply, the database's log publishes the keys that change, for some time.
   static wire::ClientRequest RequestForInvalidations(uint32_t database);
@@ -145,7 +148,6 @@ class RespTracking {
   // Returns who has read it.
   std::set<uint64_t> Forget(const std::string& key);
   void ReadDigest(const OwnWrites::Key& key, std::function<void(const std::string&)> done);
-  void TellOfOthersWrite(const OwnWrites::Key& key);
   // nullopt: of all keys.
   void Tell(uint64_t id, std::optional<std::string_view> key);
 

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/types/reply.h"
 #include "model/types/run.h"
+#include "node/features/commands/write_size.h"
 #include "server/api/redis/programs/resp_scripts.h"
 #include "server/api/redis/resp_command.h"
 #include "tests/server/api/redis/resp_fakes.h"
@@ -389,16 +391,67 @@ TEST_F(RespSessionTest, SaysHowManyKeysOfACommandFailedAndTheGravestWhy) {
             "of 3 keys, the others are done\r\n");
 }
 
+TEST_F(RespSessionTest, AnErrorInvitesARetryOnlyIfNoWriteRunsBehindIt) {
+  const auto first_reply_to = [&](const std::string& pipeline, Code code) {
+    front_.AnswerNext(Failure(code, "refused"));
+    return Send(pipeline);
+  };
+  for (const Code code : {Code::kUnavailable, Code::kBusy}) {
+    const std::string usual = code == Code::kBusy ? "-TRYAGAIN refused" : "-CLUSTERDOWN refused";
+    EXPECT_THAT(first_reply_to("INCR a\r\n", code), StartsWith(usual));
+    EXPECT_THAT(first_reply_to("INCR a\r\nGET b\r\n", code), StartsWith(usual));
+    EXPECT_THAT(first_reply_to("INCR a\r\nSET b 1\r\n", code),
+                testing::AllOf(StartsWith("-EDDYREFUSED refused"), testing::EndsWith("+OK\r\n")));
+    // The rest of the pipeline has not been parsed.
+    EXPECT_THAT(first_reply_to("INCR a\r\nSET b", code), StartsWith("-EDDYREFUSED refused"));
+    EXPECT_EQ(Send(" 1\r\n"), "+OK\r\n");
+  }
+}
+
+TEST_F(RespSessionTest, NoCommandRunsBehindAFailedOneOnItsKey) {
+  front_.AnswerNext(Failure(Code::kTimeout, "late"));
+  EXPECT_THAT(Send("LRANGE jobs 0 9\r\nLTRIM jobs 10 -1\r\n"),
+              testing::AllOf(StartsWith("-TIMEOUT"), HasSubstr("-TRYAGAIN nothing done")));
+  EXPECT_EQ(front_.requests().size(), 1U);
+}
+
+TEST_F(RespSessionTest, RefusesAcrossSlotsWhatCouldLoseAnotherClientsWrite) {
+  for (const char* command :
+       {"RENAME a b", "RENAMENX a b", "SMOVE a b m", "MSETNX a 1 b 2", "MSETEX 2 a 1 b 2 NX",
+        "SUNIONSTORE a b c", "ZUNIONSTORE a 1 b", "ZRANGESTORE a b 0 -1", "BITOP NOT a b",
+        "SORT a STORE b", "GEOSEARCHSTORE a b FROMLONLAT 0 0 BYRADIUS 1 km"}) {
+    EXPECT_THAT(Send(std::string(command) + "\r\n"), StartsWith("-CROSSSLOT ")) << command;
+  }
+  EXPECT_TRUE(front_.requests().empty());
+}
+
+TEST_F(RespSessionTest, ReadsKeysOfOneSlotInOneProgram) {
+  Ask({"MGET", "{a}1", "{a}2"});
+  ASSERT_EQ(front_.requests().size(), 1U);
+  EXPECT_TRUE(node::RunsProgram(front_.requests()[0]));
+}
+
 // --- WAIT
 
-TEST_F(RespSessionTest, WaitTellsHowManyReplicasHaveTheLastWriteBeforeIt) {
-  EXPECT_EQ(Ask({"WAIT", "1", "100"}), ":0\r\n");
-  connection_.Receive("SET a 1\r\nWAIT 2 100\r\nSET b 1\r\nGET a\r\nWAIT 0 0\r\n");
-  front_.AnswerNext({.needed = 2, .answered = 3});
-  front_.AnswerNext({.needed = 1, .answered = 1});
-  Settle();
-  EXPECT_THAT(connection_.TakeSent(), StartsWith("+OK\r\n:2\r\n+OK\r\n"));
-  EXPECT_EQ(Ask({"WAIT", "1", "100"}), ":0\r\n");
+TEST_F(RespSessionTest, WaitAsksTheNodeOnlyIfTheAcknowledgementsShowTooFewReplicas) {
+  front_.AnswerNext({.needed = 2, .answered = 2});
+  std::string none;
+  types::ReplyWriter(&none).Integer(0);
+  front_.AnswerNext({.result = none});  // a DEL that changes nothing
+  EXPECT_EQ(Ask({"SET", "a", "1"}), "+OK\r\n");
+  Ask({"DEL", "absent"});
+  EXPECT_EQ(Ask({"WAIT", "1", "100"}), ":1\r\n");
+  EXPECT_EQ(front_.requests().size(), 2U);
+
+  front_.AnswerNext({.needed = 3, .answered = 2});
+  EXPECT_EQ(Ask({"WAIT", "2", "0"}), "");
+  EXPECT_TRUE(node::IsRequestForCopies(front_.requests().back()));
+  front_.AnswerNext({.needed = 3, .answered = 3});
+  front_.Advance(std::chrono::milliseconds(5));
+  clients_.replica_waits().Tick(&front_);
+  EXPECT_EQ(Send(""), ":2\r\n");
+  EXPECT_EQ(Ask({"WAIT", "5", "0"}), ":2\r\n");
+  EXPECT_EQ(front_.requests().size(), 4U);
   EXPECT_EQ(Ask({"WAIT", "1", "-1"}), "-ERR timeout is negative\r\n");
   EXPECT_EQ(Ask({"WAIT", "x", "0"}), "-ERR value is not an integer or out of range\r\n");
 }
