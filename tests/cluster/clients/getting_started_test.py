@@ -15,7 +15,6 @@ import unittest
 import compose_files
 import harness
 import manual_pages
-import redis
 from harness import wait_until
 from manual_pages import ROOT
 
@@ -33,7 +32,6 @@ class Reader:
         self.test, self.cluster, self.nodes = test, cluster, nodes
         self.folder = pathlib.Path(cluster.folder)
         self.names = {}
-        test.addCleanup(lambda: "client" in self.names and self.names["client"].close())
         path = os.pathsep.join((harness.BIN, os.path.dirname(sys.executable), os.environ["PATH"]))
         self.environment = harness.daemon_environment(PATH=path, PYTHONPATH=str(ROOT / "client/python"), no_proxy="*",
                                                       EDDY_NODE=nodes[0].address, n2=nodes[1].address, n3=nodes[2].address)
@@ -50,6 +48,8 @@ class Reader:
             elif language == "python":
                 with contextlib.redirect_stdout(io.StringIO()) as printed:
                     exec(compile(code, page, "exec"), self.names)
+                if isinstance(self.names.get("client"), eddy_client.Client):
+                    self.test.addCleanup(self.names["client"].close)
                 self.test.assertEqual(printed.getvalue(), manual_pages.promised(code), page)
             elif harness.LONG or "ioredis" not in code:
                 self.test.assertEqual(self.output("node --input-type=module", code), manual_pages.promised(code), page)
@@ -134,15 +134,17 @@ class PartitionTest(unittest.TestCase):
     def test_each_recipe_behaves_as_its_page_says(self):
         self.cluster = start_cluster(self, 5)
         self.sides = self.cluster.nodes[:3], self.cluster.nodes[3:]
-        Reader(self, self.cluster, self.sides[0]).follow("docs/develop/recipes/login.md", ["console"])
+        for recipe in ("login", "lock", "queue"):
+            Reader(self, self.cluster, self.sides[0]).follow(f"docs/develop/recipes/{recipe}.md", ["console"])
+        self.cluster.wait_for_settings()
         logins, counters, locks, queues = map(self.on_both_sides, ("login", "counter", "lock", "queue"))
         many, few = (names["client"] for names in logins)
         token, elsewhere = self.key_with_replicas_among_few("logins", 1), self.key_with_replicas_among_few("logins", 0)
-        counter = self.key_with_replicas_among_few("redis", 1)
-        majority = int(self.replicas_among_few("redis:0", "jobs") == 2)
+        counter, far_counter = self.key_with_replicas_among_few("views", 1), self.key_with_replicas_among_few("views", 0)
+        lock_side = int(self.replicas_among_few("locks", locks[0]["LOCK"]) == 2)
+        queue_side = int(self.replicas_among_few("jobs", "{mail}") == 2)
         many.put("logins", token, "ann", w=3)
-        counters[0]["db"].incrby(counter, 10)
-        self.assertEqual(self.cluster.nodes[0].get(counter, "--bucket", "redis", "-r", "3"), "10")
+        many.command("views", counter, "HINCRBY", "home", 10, w=3)
 
         self.split()
         many.delete("logins", token)
@@ -153,19 +155,22 @@ class PartitionTest(unittest.TestCase):
         self.assertEqual(refused.exception.code, "unavailable")
         few.put("logins", elsewhere, "bob")
         self.assertEqual(few.get("logins", elsewhere).value, b"bob")
-        self.assertEqual([names["db"].incrby(counter, more) for names, more in zip(counters, (5, 2))], [15, 12])
-        self.assertIsNotNone(locks[majority]["acquire"]())
-        self.assertEqual(queues[majority]["db"].rpush("jobs", "mail bob"), 1)
-        for refused in (locks[1 - majority]["acquire"], lambda: queues[1 - majority]["work"]("jobs:worker2")):
-            with self.assertRaises(redis.ResponseError) as raised:
+        self.assertEqual([names["client"].command("views", counter, "HINCRBY", "home", more) for names, more in zip(counters, (5, 2))], [15, 12])
+        self.assertIsNone(few.command("views", far_counter, "HINCRBY", "home", 1))
+        self.assertIsNotNone(locks[lock_side]["client"].transact(locks[lock_side]["acquire"]))
+        queues[queue_side]["add"]("mail bob")
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            queues[queue_side]["work"]()
+        self.assertEqual(printed.getvalue(), "b'mail bob'\n")
+        cut_off = locks[1 - lock_side]
+        for refused in (lambda: cut_off["client"].transact(cut_off["acquire"]), queues[1 - queue_side]["work"]):
+            with self.assertRaises(eddy_client.EddyError) as raised:
                 refused()
-            # Newer versions of redis-py turn the error's first word into a class.
-            if not isinstance(raised.exception, redis.exceptions.ClusterDownError):
-                self.assertRegex(str(raised.exception), "^CLUSTERDOWN")
+            self.assertEqual(raised.exception.code, "unavailable")
 
         for node in self.sides[1]:
             node.admin("fault.set", rules=[])
-        wait_until(lambda: [names["db"].get(counter) for names in counters] == [b"17"] * 2, "the counter to merge")
+        wait_until(lambda: [client.command("views", counter, "HGET", "home") for client in (many, few)] == [b"17"] * 2, "the counter to merge")
         wait_until(lambda: many.get("logins", token).value == b"ann", "the renewed login to come back")
 
     def on_both_sides(self, recipe):
