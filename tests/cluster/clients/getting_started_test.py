@@ -155,7 +155,8 @@ class PartitionTest(unittest.TestCase):
         self.assertEqual(refused.exception.code, "unavailable")
         few.put("logins", elsewhere, "bob")
         self.assertEqual(few.get("logins", elsewhere).value, b"bob")
-        self.assertEqual([names["client"].command("views", counter, "HINCRBY", "home", more) for names, more in zip(counters, (5, 2))], [15, 12])
+        sums = [names["client"].command("views", counter, "HINCRBY", "home", more) for names, more in zip(counters, (5, 2))]
+        self.assertEqual(sums, [15, 12])
         self.assertIsNone(few.command("views", far_counter, "HINCRBY", "home", 1))
         self.assertIsNotNone(locks[lock_side]["client"].transact(locks[lock_side]["acquire"]))
         queues[queue_side]["add"]("mail bob")
@@ -170,7 +171,8 @@ class PartitionTest(unittest.TestCase):
 
         for node in self.sides[1]:
             node.admin("fault.set", rules=[])
-        wait_until(lambda: [client.command("views", counter, "HGET", "home") for client in (many, few)] == [b"17"] * 2, "the counter to merge")
+        wait_until(lambda: [client.command("views", counter, "HGET", "home") for client in (many, few)] == [b"17"] * 2,
+                   "the counter to merge")
         wait_until(lambda: many.get("logins", token).value == b"ann", "the renewed login to come back")
 
     def on_both_sides(self, recipe):
