@@ -1,6 +1,7 @@
 eddy_python_test(page_test SCRIPT page_test.py COST 25)
 eddy_python_test(console_dynamo_test SCRIPT console_dynamo_test.py TIMEOUT 600 COST 60)
 eddy_python_test(console_proxy_test SCRIPT console_proxy_test.py ARGS -k chromium LONG)
+eddy_python_test(console_rows_test SCRIPT console_rows_test.py TIMEOUT 600 COST 30)
 eddy_python_test(console_work_test SCRIPT console_work_test.py TIMEOUT 600 COST 40)
 eddy_python_test(console_large_ring_test SCRIPT console_dynamo_test.py ARGS -k 24_nodes PROCESSORS 4 LONG)
 eddy_python_test(console_firefox_test SCRIPT console_proxy_test.py ARGS -k firefox LONG)

@@ -31,7 +31,7 @@ http {{
 @unittest.skipUnless(NGINX, "nginx is not installed")
 class ProxyTest(unittest.TestCase):
     def setUp(self):
-        cluster = self.enterContext(Cluster(2))
+        cluster = self.cluster = self.enterContext(Cluster(2))
         self.n1, self.n2 = cluster.nodes
         host, folder = cluster.host(9), os.path.join(cluster.folder, "proxy")
         os.mkdir(folder)
@@ -58,10 +58,12 @@ class ProxyTest(unittest.TestCase):
             page.wait(found(selector))
             page.run(f"{found(selector)}.value = {json.dumps(text)}")
 
-        # nginx merges these slashes in a path, which would name the other key.
+        # In a path, nginx would merge these slashes, and so name the other key.
         key, other = "carts//größe 1%", "carts/größe 1%"
         for name in (key, other):
             self.assertEqual(self.n2.put(name, "bread"), OK)
+        self.assertEqual(self.n2.ctl("bucket", "set", "default", "indexes=fruit", "--yes").returncode, OK)
+        self.cluster.wait_for_settings()
         page.open(self.address + "#keys?bucket=default&prefix=carts//")
         shows("#verdict", "Safe")
         shows("#network-state", "Every node reaches every other node")
@@ -77,6 +79,22 @@ class ProxyTest(unittest.TestCase):
         shows("#found", "This key does not exist")
         page.run("history.back()")
         shows("#found", "0 keys")
+
+        click("#find-rows")
+        enter("#open-row input", "a//b")
+        click("#open-row button")
+        shows("#found", "This row does not exist")
+        enter("#write textarea", "figs")
+        enter("#write [name=metadata]", '{"metadata": {"owner_name": "Zoë"}, "index": {"fruit": "fig"}}')
+        click("#write button")
+        shows("#found .metadata", "Zoë")
+        click("#all-rows")
+        shows("#found td", "a//b")
+        click("#find-index")
+        enter("#index-range [name=index]", "fruit")
+        enter("#index-range [name=term]", "fig")
+        click("#index-range button")
+        shows("#found table", "carts// row a//b")
 
         click("#bucket-sizes a[href^='#settings']")
         enter("#bucket-form [name=r]", "1")

@@ -7,7 +7,9 @@ function sampledKey(entry) {
   const [bucket, key] = [bytesIn(entry, 'bucket'), bytesIn(entry, 'key')];
   if (key === '') return '–';
   if (entry.table) return h('code', {}, entry.item ? visible(entry.item) : `${readable(key)}…`);
-  return entry.key_bytes > key.length ? h('code', {}, `${readable(key)}… (${bytes(entry.key_bytes)})`) : keyLink(bucket, key);
+  const name = nameOfStoredKey(bucket, key);
+  if (!name || !(entry.key_bytes > key.length)) return storedKeyLink(bucket, key);
+  return h('code', {}, `${readable(name.key)}${name.sort ? ` row ${readable(name.sort)}` : ''}… (${bytes(entry.key_bytes)})`);
 }
 
 // Calls `name` on every node and shows `build(received)`, or why that is not possible.

@@ -8,10 +8,7 @@
 const views = new Map();
 let shownQueries = {};
 
-function addressOf(section, parameters) {
-  const given = Object.entries(parameters).filter(([, raw]) => raw !== undefined);
-  return `#${section}?${given.map(([name, raw]) => `${name}=${urlEncoded(raw)}`).join('&')}`;
-}
+const addressOf = (section, parameters) => `#${section}?${queryOf(parameters)}`;
 
 function parametersOf(query) {
   const decoded = (text) => text.replace(/%([0-9a-f]{2})/gi, (_, byte) => String.fromCharCode(parseInt(byte, 16)));

@@ -39,9 +39,12 @@ const moment = (ms) => new Date(ms).toLocaleString('sv');
 const bytesOf = (text) => Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 // Reads the JSON field `name`, which is `name_base64` if it is not valid UTF-8.
 const bytesIn = (object, name) => (object[name] === undefined ? atob(object[name + '_base64']) : bytesOf(object[name]));
+const optionalBytesIn = (object, name) => (name in object || name + '_base64' in object ? bytesIn(object, name) : undefined);
 const digits = (byte, base, width) => byte.charCodeAt(0).toString(base).padStart(width, '0');
 const hex = (raw) => Array.from(raw, (byte) => digits(byte, 16, 2)).join(' ');
 const urlEncoded = (raw) => raw.replace(/[^\w.~-]/g, (byte) => '%' + digits(byte, 16, 2));
+// Leaves out the parameters that are undefined.
+const queryOf = (parameters) => Object.entries(parameters).filter(([, raw]) => raw !== undefined).map(([name, raw]) => `${name}=${urlEncoded(String(raw))}`).join('&');
 const byteArrayOf = (raw) => Uint8Array.from(raw, (byte) => byte.charCodeAt(0));
 
 // Null for invalid UTF-8.

@@ -25,7 +25,7 @@ const memberIds = () => seen.status.nodes.map((node) => node.id).sort().join();
 async function inspectCart() {
   const current = cart;
   const asked = ++current.inspections;
-  const explained = await explainKey(kCartBucket, current.key);
+  const explained = await explainKey({bucket: kCartBucket, key: current.key});
   if (asked === current.inspections) current.explained = explained;
   showCart();
 }
@@ -171,7 +171,7 @@ function tellMerge() {
   return ['The merged cart replaces both siblings. No write was refused, and none was lost.',
     hasLineage(4) ? showLineage([cart.written.slice(1, 3), cart.written.slice(3)]) : showVersions(cart.explained),
     'Only the application knows that carts merge by union. It writes the union with the vector clock that it read, so the new clock includes both others.',
-    h('p', {}, 'Read and write it yourself: ', keyLink(kCartBucket, cart.key))];
+    h('p', {}, 'Read and write it yourself: ', keyLink({bucket: kCartBucket, key: cart.key}))];
 }
 
 // `tell`: the story after the step. `during`: the one while it runs, if that takes long.

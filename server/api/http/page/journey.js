@@ -5,20 +5,31 @@ const kLateStepsWaitMs = 1500;
 
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const randomId = (length) => Array.from(crypto.getRandomValues(new Uint8Array(length)), (byte) => (byte % 16).toString(16)).join('');
-const keyQuery = (bucket, key) => `?bucket=${urlEncoded(bucket)}&key=${urlEncoded(key)}`;
 
-// `request`: {via, bucket, key, quorum}. A write also has a `value`, which is null for a delete, and optionally `context` and `ttlMs`.
-async function sendRequest({via, bucket, key, quorum, value, context, ttlMs}) {
-  const path = originOf(via) + keyPath(bucket, key);
-  const explained = (error) => Promise.reject(error instanceof Silence && originOf(via) ? unreachableFromBrowser(via) : error);
-  if (value === undefined) return readKey(path, quorum ? `&r=${quorum}` : '').catch(explained);
-  return send(`${path}?${[quorum && `w=${quorum}`, ttlMs && `ttl=${ttlMs}ms`].filter(Boolean).join('&')}`,
-    {method: value === null ? 'DELETE' : 'PUT', body: value, headers: context ? {'X-Eddy-Context': context} : {}}, 20000).catch(explained).catch(withUnknownOutcome);
+// A batch of one put carries any metadata in its body. As headers, a proxy could drop some, and the browser would add a content type.
+async function sendWrite(origin, {bucket, key, sort, quorum, value, context, expiresAtMs, metadata}) {
+  const put = {...metadata, op: 'put', bucket_base64: btoa(bucket), key_base64: btoa(key), sort_base64: sort && btoa(sort), value_base64: btoa(bytesOf(value)),
+    w: quorum, context: context || undefined, expires_at_ms: expiresAtMs};
+  const [result] = (await ask(`${origin}/batch`, {operations: [put]}, 20000)).results;
+  if (result.error) throw new Refusal(result.status, result.error);
+  return {};
+}
+
+// `request`: a name, with `via` and optionally `quorum`. A write also has a `value`, which is null for a delete, and
+// optionally `context`, `expiresAtMs` and `metadata`.
+async function sendRequest(request) {
+  const {via, quorum, value, context} = request;
+  const origin = originOf(via);
+  const explained = (error) => Promise.reject(error instanceof Silence && origin ? unreachableFromBrowser(via) : error);
+  if (value === undefined) return readKey(request, origin, quorum).catch(explained);
+  const change = value !== null ? sendWrite(origin, request) :
+    send(origin + keyPath(request, {w: quorum}), {method: 'DELETE', headers: context ? {'X-Eddy-Context': context} : {}}, 20000);
+  return change.catch(explained).catch(withUnknownOutcome);
 }
 
 // Returns {request, reply or error, trace or traceError}. A user who may not trace still gets the reply.
 async function tracedRequest(request) {
-  const subject = {id: randomId(16), bucket_base64: btoa(request.bucket), key_base64: btoa(request.key)};
+  const subject = {id: randomId(16), bucket_base64: btoa(request.bucket), key_base64: btoa(storedKeyOf(request))};
   const askTrace = (more = {}) => ask(`${originOf(request.via)}/admin/v1/cluster.trace`, {...subject, ...more});
   const journey = {request};
   await askTrace().catch((error) => Object.assign(journey, {traceError: error}));

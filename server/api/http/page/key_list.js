@@ -5,20 +5,19 @@
 const kKeysPerSearch = 50;
 const kPagesPerSearch = 10;
 
-// The latest list, which stays while one of its keys is open. `keys`: by name, {siblings, bytes}.
-// `after`: where it continues; undefined at the end. `visited`: the key that was opened last.
+// The latest list or range (ranges.js), which stays while one of its keys is open: {address, isShown}, and `visited`, the address of
+// the key that was opened from it. A list has `keys`: by name, {siblings, bytes}; and `after`: where it continues, undefined at the end.
 let listing = null;
 
 const listAddress = (bucket, prefix) => addressOf('keys', {bucket, prefix});
-const keyLink = (bucket, key) => linkTo(addressOf('keys', {bucket, key}), {class: 'key'}, readable(key));
+const focusLink = (address) => [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address)?.focus();
 
 function continueListing(list) {
   return act(list, () => list === listing && showListing(), async () => {
     const {bucket, prefix, keys} = list;
     const wanted = keys.size + kKeysPerSearch;
     for (let pages = 0; pages < kPagesPerSearch && list.after !== undefined && keys.size < wanted && list === listing; ++pages) {
-      const page = await ask(`${keyPath(bucket, '')}?limit=${wanted - keys.size}` +
-        (prefix && `&prefix=${urlEncoded(prefix)}`) + (list.after && `&after=${list.after}`));
+      const page = await ask(keyPath({bucket}, {limit: wanted - keys.size, prefix: prefix || undefined, after: list.after || undefined}));
       for (const each of page.keys) keys.set(bytesIn(each, 'key'), each);
       list.after = page.next;
     }
@@ -31,7 +30,7 @@ function showListing() {
   const found = `${plural(keys.size, 'key')}${prefix && ` with the prefix ${readable(prefix)}`} in bucket ${readable(bucket)}`;
   $('found').removeAttribute('aria-busy');
   patch($('found'), h('div', {class: 'read all', 'data-key': 'list'},
-    h('ul', {class: 'list'}, [...keys].map(([key, each]) => h('li', {}, keyLink(bucket, key),
+    h('ul', {class: 'list'}, [...keys].map(([key, each]) => h('li', {}, keyLink({bucket, key}),
       h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
     error && whyNot(error),
     h('p', {class: 'line'}, h('span', {}, busy ? 'Searching…' : error ? '' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
@@ -39,20 +38,19 @@ function showListing() {
 }
 
 function openListing(bucket, prefix) {
-  const isKept = listing?.bucket === bucket && listing.prefix === prefix && !listing.isShown;
-  if (!isKept) listing = {bucket, prefix, keys: new Map(), after: ''};
+  const address = listAddress(bucket, prefix);
+  const isKept = listing?.address === address && !listing.isShown;
+  if (!isKept) listing = {address, bucket, prefix, keys: new Map(), after: ''};
   listing.isShown = true;
   if (!isKept) return continueListing(listing);
   showListing();
-  const address = addressOf('keys', {bucket, key: listing.visited});
-  [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address)?.focus();
+  focusLink(listing.visited);
 }
 
 // Keeps the list true after one of its keys was read or changed.
-function noteInListing({bucket, key, read}) {
-  if (listing?.bucket !== bucket || !listing.keys.has(key)) return;
-  listing.visited = key;
-  if (!read) return;
+function noteInListing(subject) {
+  const {bucket, key, read} = subject;
+  if (!read || isRow(subject) || listing?.bucket !== bucket || !listing.keys.has(key)) return;
   if (read.siblings.length === 0) listing.keys.delete(key);
   else listing.keys.set(key, {siblings: read.siblings.length, bytes: sum(read.siblings.map((sibling) => sibling.bytes))});
 }
@@ -91,7 +89,7 @@ function showCrowds() {
   $('crowds-find').setAttribute('aria-disabled', String(busy));
   patch($('crowds'), error && whyNot(error), outcome && [
     outcome.top.length === 0 ? h('p', {}, 'The scan found no key with siblings.') :
-      h('ul', {class: 'list'}, outcome.top.map((key) => h('li', {}, keyLink(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
+      h('ul', {class: 'list'}, outcome.top.map((key) => h('li', {}, storedKeyLink(bytesIn(key, 'bucket'), bytesIn(key, 'key')),
         h('small', {}, `${key.siblings} siblings in ${readable(bytesIn(key, 'bucket'))}, ${bytes(key.bytes)}`)))),
     outcome.silent.length > 0 && h('p', {class: 'wrong'}, `Incomplete: the scan failed on ${outcome.silent.join(', ')}.`)]);
 }

@@ -47,9 +47,9 @@ function withOtherSides(explained) {
 }
 
 // The versions of a key are compared best by a node that reaches all others.
-function explainKey(bucket, key) {
+function explainKey(subject) {
   const reachesAll = (name) => nodeNames().every((other) => other === name || ['up', 'relayed'].includes(linkBetween(name, other).state));
-  const path = `/admin/v1/key.explain${keyQuery(bucket, key)}`;
+  const path = `/admin/v1/key.explain?${queryOf({bucket: subject.bucket, key: storedKeyOf(subject)})}`;
   const best = links.canCut && [seen.status.said_by, ...links.rows.keys()].find(reachesAll);
   return (best && originOf(best) ? callEverySide(path, best).catch(() => callEverySide(path)) : callEverySide(path)).then(withOtherSides);
 }

@@ -20,7 +20,9 @@ async function fallbacksOf(explained) {
 
 function excerpt(sibling) {
   if (!hasValue(sibling)) return h('span', {class: 'quiet'}, `a value of ${bytes(sibling.bytes)}`);
-  const text = [...readable(bytesIn(sibling, 'value'))];
+  // A value can have megabytes, and a character has at most four bytes.
+  const most = 4 * (kExcerptCharactersMax + 1);
+  const text = [...readable(sibling.value === undefined ? atob(sibling.value_base64).slice(0, most) : bytesOf(sibling.value.slice(0, most)))];
   return h('code', {class: 'value'}, text.slice(0, kExcerptCharactersMax).join(''), (sibling.value_truncated || text.length > kExcerptCharactersMax) && '…');
 }
 

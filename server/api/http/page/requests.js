@@ -1,13 +1,13 @@
-// ---- The requests for the open key: read, write or delete it with a chosen quorum
+// ---- The requests for the open key or row: read, write or delete it with a chosen quorum
 
 // Only plain values can be written here. A text field would change the line ends of others.
 const isPlainRead = (read) => read.siblings.every((sibling) => !sibling.type);
 const isEditable = (read) => isPlainRead(read) && read.siblings.every((sibling) => typeof sibling.value === 'string' && !sibling.value.includes('\r'));
 
 // A merged value lives as long as the longest-lived sibling.
-function remainingTtlMs({siblings}) {
-  if (siblings.length === 0 || siblings.some((sibling) => !sibling.expires_at_ms)) return null;
-  return Math.max(1, Math.max(...siblings.map((sibling) => sibling.expires_at_ms)) - Date.now());
+function keptExpiryMs({siblings}) {
+  if (siblings.length === 0 || siblings.some((sibling) => !sibling.expires_at_ms)) return undefined;
+  return Math.max(...siblings.map((sibling) => sibling.expires_at_ms));
 }
 
 function beginEdit(read) {
@@ -17,37 +17,39 @@ function beginEdit(read) {
   form.value.focus();
 }
 
-// `form`: the one that chooses the quorum and the node, if any. `more`: the rest of the request.
-function sendForKey(subject, form, more) {
-  const {bucket, key} = subject;
+// `form`: the one that chooses the quorum and the node, if any. `details()`: the rest of the request.
+function sendForKey(subject, form, details) {
   return act(subject, showKey, async () => {
+    const more = details();
     const via = form?.via?.value ?? seen.status.said_by;
-    const journey = await tracedRequest({bucket, key, via, quorum: Number(form?.quorum.value) || null, ...more});
+    const journey = await tracedRequest({...keyNameOf(subject), via, quorum: Number(form?.quorum.value) || undefined, ...more});
     if (!journey.error && more.value && form.value.value === more.value) form.value.value = '';
     await lookUp(subject, journey);
+    if (!journey.error && more.value) subject.writes = (subject.writes ?? 0) + 1;
   });
 }
 
 // The delete carries the context of the read, so it spares what others have written since.
 function keyActions(subject) {
-  const {read, hasConflict, asksToDelete, key} = subject;
+  const {read, hasConflict, asksToDelete, key, sort} = subject;
   const confirm = (isAsked) => () => {
     subject.asksToDelete = isAsked;
     showKey();
   };
-  const remove = () => sendForKey(subject, null, {value: null, context: read.context});
+  const remove = () => sendForKey(subject, null, () => ({value: null, context: read.context}));
   const canEdit = isEditable(read) && !isCollection(subject) && (hasConflict || read.siblings.length === 1);
   return [
     h('p', {class: 'line'}, canEdit && action(hasConflict ? 'Merge the siblings' : 'Edit', () => beginEdit(read), {id: 'merge'}),
       action('Delete…', confirm(!asksToDelete), {id: 'delete', 'aria-expanded': String(asksToDelete)})),
-    asksToDelete && h('div', {class: 'plan'}, h('p', {}, 'Delete ', h('code', {}, readable(key)), ` in bucket ${readable(subject.bucket)}?`),
-      h('p', {class: 'line'}, action('Delete the key', remove, {id: 'delete-now', class: 'danger'}), action('Cancel', confirm(false), {class: 'plain'})))];
+    asksToDelete && h('div', {class: 'plan'}, h('p', {}, 'Delete ', isRow(subject) && ['the row ', h('code', {}, readable(sort)), ' of '],
+      h('code', {}, readable(key)), ` in bucket ${readable(subject.bucket)}?`, subject.hasRows && ' Its rows stay.'),
+    h('p', {class: 'line'}, action(`Delete the ${keyOrRow(subject)}`, remove, {id: 'delete-now', class: 'danger'}), action('Cancel', confirm(false), {class: 'plain'})))];
 }
 
 const isCollection = ({read, explained}) => (read && !isPlainRead(read)) || (read?.siblings.length !== 0 && explained?.nodes.some((node) => node.record?.type));
 
 function requestForms(subject) {
-  const {bucket, key, replaced} = subject;
+  const {replaced} = subject;
   const choice = (name, label, options, usual) => h('label', {}, label, h('select', {name},
     options.map(([value, text]) => h('option', {value, selected: value === usual}, text))));
   subject.n = subject.explained?.n ?? subject.n ?? 3;
@@ -55,14 +57,16 @@ function requestForms(subject) {
   const through = () => links.canCut && choice('via', 'through', nodeNames().map((name) => [name, name]), seen.status.said_by);
   const submit = (more) => (event) => {
     event.preventDefault();
-    sendForKey(subject, event.target, more(event.target));
+    sendForKey(subject, event.target, () => more(event.target));
   };
-  const written = (form) => ({value: form.value.value, ...(form.replaces.checked && replaced && {context: replaced.context, ttlMs: remainingTtlMs(replaced)})});
-  return h('div', {class: 'requests', 'data-key': addressOf('keys', {bucket, key})},
+  const written = (form) => ({value: form.value.value, metadata: parseMetadata(form.metadata.value),
+    ...(form.replaces.checked && replaced && {context: replaced.context, expiresAtMs: keptExpiryMs(replaced)})});
+  return h('div', {class: 'requests', 'data-key': keyAddress(subject)},
     h('h3', {}, 'Send a request and watch it'),
     h('form', {id: 'read', class: 'line', onsubmit: submit(() => ({}))}, h('button', {}, 'Read'), choice('quorum', 'R', quorums, ''), through()),
     !isCollection(subject) && h('form', {id: 'write', class: 'line', onsubmit: submit(written)},
       h('label', {class: 'grow whole-row'}, 'Value', h('textarea', {name: 'value', rows: 2, required: true, spellcheck: 'false', autocapitalize: 'none'})),
+      metadataField(subject),
       h('button', {}, 'Write'), choice('quorum', 'W', quorums, ''), through(),
       h('label', {'data-key': Boolean(replaced) && 'replaces'}, h('input', {type: 'checkbox', name: 'replaces', checked: Boolean(replaced), disabled: !replaced}), 'Replace what was read'),
       h('small', {class: 'whole-row'}, 'A write that replaces nothing is concurrent with the existing values.')));

@@ -9,6 +9,12 @@ const isStructured = (sibling) => typeof sibling.value === 'object';
 const firstPart = (sibling, all, most) => (sibling.isShownWhole ? all : all.slice(0, most));
 const elementText = (value) => (typeof value === 'object' ? readable(atob(value.base64)) : visible(String(value), true));
 
+// A counter reads as text, and only the replicas' records tell it from a plain value.
+function sayType(subject, {type, value}) {
+  if (!type) return subject.explained?.nodes.some((node) => node.record?.type === 'string') && 'counter';
+  return ['stream', 'hyperloglog'].includes(type) ? type : `${type} of ${plural(Object.keys(value).length, 'element')}`;
+}
+
 // Null for a binary value.
 function textOfValue(sibling) {
   if (isStructured(sibling)) return JSON.stringify(sibling.value, null, 2);
@@ -59,18 +65,18 @@ function contentOfValue(sibling) {
 }
 
 // Adds the value to a sibling of which only the size was read.
-async function loadValue({bucket, key, read}, sibling) {
+async function loadValue(subject, sibling) {
   if (hasValue(sibling)) return;
-  const only = read.siblings.length > 1 ? `&dot=${urlEncoded(sibling.dot)}` : '';
-  const loaded = (await ask(`${keyPath(bucket, key)}?all=true${only}`, undefined, 60000)).siblings.find((each) => each.dot === sibling.dot);
+  const dot = subject.read.siblings.length > 1 ? sibling.dot : undefined;
+  const loaded = (await ask(keyPath(subject, {all: true, dot}), undefined, 60000)).siblings.find((each) => each.dot === sibling.dot);
   if (!loaded) throw new Error('This value has been replaced or deleted meanwhile. Read the key again.');
   Object.assign(sibling, loaded);
 }
 
-function downloadValue(key, sibling) {
+function downloadValue({key, sort}, sibling) {
   const content = sibling.value_base64 === undefined ? textOfValue(sibling) : byteArrayOf(atob(sibling.value_base64));
   const href = URL.createObjectURL(new Blob([content], {type: 'application/octet-stream'}));
-  h('a', {href, download: readable(key).slice(0, 100) + (isStructured(sibling) ? '.json' : '')}).click();
+  h('a', {href, download: readable(sort ? `${key}-${sort}` : key).slice(0, 100) + (isStructured(sibling) ? '.json' : '')}).click();
   setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
@@ -82,8 +88,8 @@ function showValue(subject, sibling) {
     use();
   });
   const text = hasValue(sibling) ? textOfValue(sibling) : null;
-  return [content, h('p', {class: 'line tools'},
+  return [content, showMetadata(sibling), h('p', {class: 'line tools'},
     cut && [h('span', {class: 'quiet'}, cut), action('Show all', withValue(() => Object.assign(sibling, {isShownWhole: true})), {class: 'plain'})],
     hasValue(sibling) && copyButton(text ?? sibling.value_base64, text === null ? 'Copy as Base64' : isStructured(sibling) ? 'Copy as JSON' : 'Copy'),
-    action('Download', withValue(() => downloadValue(subject.key, sibling)), {class: 'plain'}))];
+    action('Download', withValue(() => downloadValue(subject, sibling)), {class: 'plain'}))];
 }
