@@ -10,7 +10,7 @@ import urllib.parse
 
 from console import Console, origin, selected
 from console_work_test import ConsoleCase, needs_chromium
-from harness import HTTP, Cluster
+from harness import HTTP, OK, Cluster
 
 MARKUP = "<img src=x onerror=alert(1)> &+%#"
 
@@ -84,7 +84,7 @@ class DataBrowserTest(DataCase):
         self.back()
         self.assertEqual((self.column(1), page.run("document.activeElement.textContent")), (sorts[25:50], sorts[49]))
         self.press("#previous-page")
-        self.assertEqual(self.column(1), sorts[:25])
+        self.assertEqual((self.column(1), page.texts("#found .pager a")), (sorts[:25], ["Next"]))
 
         page.submit("row-range", reverse=True, to=sorts[40], **{"from": "1"})
         self.assertEqual(self.column(1), sorts[40:15:-1])
@@ -198,6 +198,26 @@ class DataBrowserTest(DataCase):
         page.submit("write", value="text", quorum="3")
         self.assertEqual(stored(key="bare"), [{"value": "text"}])
 
+    def test_a_write_does_not_revive_the_terms_of_a_version_that_has_lost(self):
+        self.create("latest", "conflict=lww", "indexes=tag")
+        for tag in ("lost", "won"):
+            put(self.n1, "latest", {"key": "ann", "value": tag, "index": {"tag": tag}})
+        self.page.submit("find", bucket="latest", key="ann")
+        self.page.submit("write", value="new", quorum="3")
+        self.assertEqual([(each["value"], each["index"]) for each in siblings(self.n2, "latest", key="ann")], [("new", {"tag": ["won"]})])
+
+    def test_a_linearizable_row_is_not_written_over_a_change_that_the_page_has_not_read(self):
+        page = self.page
+        self.create("bank", "consistency=linearizable")
+        self.list_rows("bank", "ann")
+        page.submit("open-row", sort="savings")
+        page.submit("write", value="1")
+        self.assertEqual(page.texts("#found pre"), ["1"])
+        self.assertEqual(self.n2.put("ann", "2", "--bucket", "bank", "--sort", "savings"), OK)
+        page.submit("write", value="3")
+        self.assertTrue(page.text("#found .journey .wrong"))
+        self.assertEqual((page.texts("#found pre"), page.run("$('write').value.value")), (["2"], "3"))
+
     def test_keys_that_look_like_paths_are_read_written_and_deleted(self):
         page = self.page
         for key in (".", "..", "a//b/../?+"):
@@ -233,17 +253,20 @@ class DataBrowserTest(DataCase):
 @needs_chromium
 class RangeFailureTest(DataCase):
     def test_a_page_of_too_few_replicas_says_so_and_a_failed_one_keeps_its_bounds(self):
-        n1, n2, n3 = self.enterContext(Cluster(3)).nodes
-        put(n1, "inbox", {"key": "ann", "sort": "1", "value": "mail"})
-        page = self.page = self.enterContext(Console(origin(n1)))
-        for node in (n2, n3):
+        # One replica answers alone only while a fallback node can be reached too.
+        nodes = self.enterContext(Cluster(4)).nodes
+        put(nodes[0], "inbox", {"key": "ann", "sort": "1", "value": "mail"})
+        replicas = ask(nodes[0], "GET", "/admin/v1/key.explain?bucket=inbox&key=ann")["layouts"][0]["owners"]
+        survivor, *others = (node for node in nodes if node.name in replicas)
+        page = self.page = self.enterContext(Console(origin(survivor)))
+        for node in others:
             node.kill()
         page.wait("document.querySelectorAll('#members .gone').length === 2", "the failures")
         self.list_rows("inbox", "ann")
         page.shows("#found .wrong", "Only 1 of the 2 replicas")
         self.assertEqual(self.column(2), ["mail"])
 
-        n1.kill()
+        survivor.kill()
         page.submit("row-range", prefix="1")
         page.shows("#found .wrong", "not responding")
         self.assertEqual((self.column(2), page.run("$('row-range').prefix.value")), ([], "1"))

@@ -34,7 +34,8 @@ function showListing() {
       h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
     error && whyNot(error),
     h('p', {class: 'line'}, h('span', {}, busy ? 'Searching…' : error ? '' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
-      after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))}))));
+      after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))})),
+    !busy && !error && h('small', {}, 'A key that has only rows is not listed.')));
 }
 
 function openListing(bucket, prefix) {

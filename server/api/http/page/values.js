@@ -40,7 +40,7 @@ function showElements(sibling) {
   const rowOf = (each, i) => h('tr', {}, h('th', {scope: 'row'}, hasPairs ? elementText(each[0]) : sibling.type === 'list' ? i : '·'),
     h('td', {}, elementText(hasPairs ? each[1] : each)));
   return {
-    content: h('div', {class: 'wide'}, h('table', {class: 'elements'}, h('tbody', {}, part.map(rowOf)))),
+    content: h('div', {class: 'wide'}, h('table', {class: hasPairs ? 'elements named' : 'elements'}, h('tbody', {}, part.map(rowOf)))),
     cut: part.length < all.length && `The first ${count(part.length)} of ${plural(all.length, 'element')}.`};
 }
 
