@@ -1,9 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+# Eddy is developed with CMake 4.4 and GCC 16. Its Debian packages and its image are built by Debian 12's own, 3.25 and 12.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(eddy VERSION 0.7.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and the scan would preprocess every source twice
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 

@@ -1,6 +1,6 @@
 # Programs against the installed library. By themselves, as a project of yours would be:
 #   cmake -S client/examples -B build/examples && cmake --build build/examples
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(eddy_examples LANGUAGES C CXX)
 
 find_package(eddy REQUIRED)

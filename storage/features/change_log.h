@@ -4,9 +4,9 @@
 //
 //   Note(record key) ─▶ the bucket's last changes ─▶ After(what is wanted, a place) ─▶ a page
 //
-// A place is good as long as the bucket is followed: a log that begins anew has another life. So has
-// one that was saved at a clean stop, because a copy of the disk may be started too. It accepts the
-// places of its last lives, as far as each had come when it was saved.
+// A place is good as long as the bucket is followed: a log that begins anew has another life. So
+// has one that was saved at a clean stop, because a copy of the disk may be started too. It accepts
+// the places of its last lives, as far as each had come when it was saved.
 #pragma once
 
 #include <cstddef>

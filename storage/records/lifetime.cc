@@ -143,11 +143,14 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
   KeyVisibility key;
   WallTime last_expiry = Lifetime::kEnded;
   Timestamp written;
+  // Metadata is encoded like a field, but each value that has some is still shown by itself.
+  bool has_only_values = true;
   for (std::string_view rest = reader.rest(); siblings > 0 && !key.for_ever(); --siblings) {
     const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, has_fields);
     if (parsed.bytes == 0) break;
     rest.remove_prefix(parsed.bytes);
     key.Add(parsed.view);
+    has_only_values &= parsed.view.field.empty() && parsed.view.chain == 0;
     last_expiry = std::max(last_expiry, parsed.view.expires_at);
     written = std::max(written, parsed.view.timestamp);
     if (is_chunk && last_expiry == Lifetime::kNever) break;
@@ -155,7 +158,7 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
   key.ApplyNotes(encoded);
   const WallTime until = is_chunk ? last_expiry : key.until();
   return {.visible_until = until,
-          .garbage_at = has_fields ? until : last_expiry,
+          .garbage_at = has_only_values ? last_expiry : until,
           .written_at = written.wall()};
 }
 

@@ -2,7 +2,7 @@ find_package(nlohmann_json REQUIRED)
 
 set(fuzzers commands_fuzz.cc dynamodb_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc partiql_fuzz.cc
   rdb_fuzz.cc record_fuzz.cc resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc fuzzer.cc
-  ../tools/rdb/writer.cc ../wire/messages.cc)
+  documents_fuzz.cc rows_fuzz.cc ../tools/rdb/writer.cc ../wire/messages.cc)
 
 eddy_test(fuzz_replay_test IN fuzz_replay_test SOURCES ${fuzzers} partiql_mutation_test.cc replay_test.cc LINKS eddy_server)
 
@@ -10,6 +10,7 @@ if(EDDY_SANITIZE MATCHES fuzzer)
   # Single sources of the large libraries, so that the fuzz preset need not instrument those whole.
   eddy_library(fuzz_parsers
     SOURCES ../../server/api/changes/change_position.cc ../../server/api/http/http_conditions.cc ../../server/api/http/http_message.cc
+            ../../server/api/http/data/frames.cc ../../server/api/http/http_json.cc ../../server/api/json_input.cc
             ../../server/api/redis/connection/resp_parser.cc ../../storage/records/key.cc ../../storage/records/record_codec.cc
           ../../storage/records/record_patch.cc
             ../../storage/features/voted/chunk_log.cc ../../storage/features/voted/outcomes.cc ../../storage/features/voted/voted.cc

@@ -22,6 +22,7 @@ struct Target {
 
 // Each is defined in NAME_fuzz.cc.
 Target CommandsTarget();
+Target DocumentsTarget();
 Target DynamodbTarget();
 Target ExpressionsTarget();
 Target FramesTarget();
@@ -32,6 +33,7 @@ Target PartiqlTarget();
 Target RdbTarget();
 Target RecordTarget();
 Target RespTarget();
+Target RowsTarget();
 Target TokensTarget();
 Target TransactionTarget();
 

@@ -6,7 +6,7 @@ eddy_test(storage_test IN core_test
           store_hint_notes_test.cc
           features/voted/chunk_log_test.cc trees/tree_journal_test.cc
           features/chunk_summaries_test.cc
-          records/equal_siblings_test.cc records/record_sizes_test.cc staged_writes_test.cc trees/subtrees_test.cc
+          records/equal_siblings_test.cc records/lifetime_test.cc records/record_sizes_test.cc staged_writes_test.cc trees/subtrees_test.cc
           trees/tree_filters_test.cc
           turns_test.cc features/undo/undo_log_test.cc features/voted/voted_test.cc
   LINKS eddy_storage)

@@ -43,8 +43,8 @@ std::string DataTypeIn(const Headers& headers) {
   return type->second.substr(0, type->second.find(';')).substr(kApplication.size());
 }
 
-// Riak returns the metadata of a Protocol Buffers client under its bare name, so every header counts
-// as metadata unless Riak or a proxy is known to send it.
+// Riak returns the metadata of a Protocol Buffers client under its bare name, so every header
+// counts as metadata unless Riak or a proxy is known to send it.
 bool IsRiaksOwnHeader(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"accept-ranges", "age", "alt-svc", "cache-control", "connection", "date", "etag", "expires",

@@ -2,8 +2,8 @@
 //
 //   counter     a string with the number, which INCRBY changes
 //   set, gset   a set
-//   map         a hash. A field's name is its path with dots, such as "address.city". A flag is "true"
-//               or "false", and a nested set has the field PATH.MEMBER for each member
+//   map         a hash. A field's name is its path with dots, such as "address.city". A flag is
+//               "true" or "false", and a nested set has the field PATH.MEMBER for each member
 #pragma once
 
 #include <string_view>

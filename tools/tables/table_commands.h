@@ -25,7 +25,8 @@ struct ItemOptions {
 // Declares --table, which it returns, and --sort.
 Option AddItemOptions(Verb verb, Option bucket, ItemOptions* item);
 // With --table, takes `key` for the partition key, and sets `bucket` and `key` to where the nodes
-// store the item; otherwise --sort makes `key` the name of a row. Returns the key or the item in words.
+// store the item; otherwise --sort makes `key` the name of a row. Returns the key or the item in
+// words.
 [[nodiscard]] Result<std::string> ResolveKey(const GlobalOptions& global, ItemOptions* item,
                                              std::string* bucket, std::string* key);
 // In DynamoDB's JSON; empty if there is no such item.

@@ -116,7 +116,8 @@ eddy_request* eddy_request_command(eddy_text bucket, eddy_text key, const eddy_t
 eddy_request* eddy_request_rows(eddy_text bucket, eddy_text key);
 // Deletes one page of them. It needs a bound, or EDDY_ALL_ROWS.
 eddy_request* eddy_request_delete_rows(eddy_text bucket, eddy_text key);
-// One page of the keys that have a term in an index. Give EDDY_TERM, or bounds for an ordered index.
+// One page of the keys that have a term in an index. Give EDDY_TERM, or bounds for an ordered
+// index.
 eddy_request* eddy_request_find(eddy_text bucket, eddy_text index);
 
 // Narrows the sort keys or terms of these three. EDDY_FROM and EDDY_TO are inclusive. EDDY_AFTER
@@ -138,8 +139,9 @@ void eddy_request_set_version(eddy_request* request, eddy_text version);
 // UTF-8 without control characters; up to 2 KB of names and values.
 void eddy_request_set_content_type(eddy_request* request, eddy_text content_type);
 void eddy_request_set_metadata(eddy_request* request, eddy_text name, eddy_text value);
-// Sets both as an update should keep them: from the read's value that equals the put's, or else from
-// the last one that has any. A put without terms gets that value's terms, or else those of all.
+// Sets both as an update should keep them: from the read's value that equals the put's, or else
+// from the last one that has any. A put without terms gets that value's terms, or else those of
+// all.
 void eddy_request_keep_metadata(eddy_request* request, const eddy_reply* read);
 // Makes it a part of a session, which reads its own writes with any quorum and through any node:
 // eddy_reply_session of the session's last reply, also of another process; "" begins one.

@@ -214,7 +214,8 @@ bool RangePage::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 bool RangePage::MayHedge() const {
-  // Unless the range is strict, only this node's list has records, so the others must not finish without it.
+  // Unless the range is strict, only this node's list has records, so the others must not finish
+  // without it.
   const size_t own = coordination_.placement.PlaceOf(kSelf);
   return IsStrict() || own >= coordination_.placement.readers ||
          ((answered_ | failed_) & PlaceBit(own)) != 0;

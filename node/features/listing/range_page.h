@@ -84,7 +84,8 @@ class RangePage {
   bool IsOfRows() const { return range_.kind == Kind::kRows || range_.kind == Kind::kRowEntries; }
   // Whether replicas list exactly the range, and one of them sends its records.
   bool IsStrict() const { return IsOfTable() || IsOfRows(); }
-  // A replica that omits a row disagrees with one that lists it, so that tombstones need not travel.
+  // A replica that omits a row disagrees with one that lists it, so that tombstones need not
+  // travel.
   bool SkipsDead() const { return range_.kind == Kind::kRows && !coordination_.one_order; }
   // Whether these primary replicas may answer for a quorum, because fallback nodes would make up
   // the rest of it for a read of one key. They have every row that was written on this side.

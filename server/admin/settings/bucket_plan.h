@@ -1,4 +1,4 @@
-// The admin call buckets.plan (docs/reference/admin-api.md#changing-a-bucket): a bucket's
+// The admin call buckets.plan (docs/reference/admin-api.md): a bucket's
 // properties, and what a change of them would do. It changes nothing. Loop thread.
 //
 // A node cannot read the members' records within one call. So where the plan depends on them, the

@@ -28,8 +28,8 @@ std::string_view WithoutSpaceBefore(std::string_view text) {
 }
 
 // All headers of this name as one list of versions; nullopt: there is none. Tags that are not ours
-// are left out, since they match nothing. Weak ones count, although RFC 9110 has them fail If-Match:
-// a proxy that compresses a value weakens its tag, which still names the stored version.
+// are left out, since they match nothing. Weak ones count, although RFC 9110 has them fail
+// If-Match: a proxy that compresses a value weakens its tag, which still names the stored version.
 Result<std::optional<std::string>> ReadTags(const HttpRequest& request, std::string_view header) {
   std::optional<std::string> versions;
   for (const auto& [name, value] : request.headers) {

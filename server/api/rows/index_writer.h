@@ -1,5 +1,5 @@
-// Keeps the index entries of a key (wire/rows/index_entry.h) in step with its values. It runs on the
-// node that has received the write, and needs no agreement with others. Loop thread only.
+// Keeps the index entries of a key (wire/rows/index_entry.h) in step with its values. It runs on
+// the node that has received the write, and needs no agreement with others. Loop thread only.
 //
 //   write the new entries ─┬─▶ write the value ─▶ reply ─▶ read the key ─▶ remove the entries
 //   read the key ──────────┘                                               of replaced values

@@ -18,8 +18,9 @@ Result<std::vector<std::string>> WordsFromJson(const nlohmann::ordered_json& com
 // Gives the request its action. `words`: a Redis command without its key.
 [[nodiscard]] Status SetCommand(std::vector<std::string> words, wire::ClientRequest* request);
 
-// {"answer": ...}, or the command's own error. A blind addition has {"blind": true} instead, because
-// its answer would count only what the fallback nodes hold. Requires a reply without an error.
+// {"answer": ...}, or the command's own error. A blind addition has {"blind": true} instead,
+// because its answer would count only what the fallback nodes hold. Requires a reply without an
+// error.
 Result<nlohmann::ordered_json> AnswerOfCommand(const wire::ClientReply& reply);
 
 // The next value of a command's reply.

@@ -1,5 +1,6 @@
 // Sessions, transactions, followers and replicas of libeddy, against the real nodes in EDDY_NODE,
-// whose bucket `bank` is linearizable, and whose bucket `pages` keeps metadata.
+// whose bucket `bank` is linearizable, whose bucket `pages` keeps metadata, and whose bucket
+// `inbox` has the index `from`.
 // tests/cluster/clients/library_test.py runs it.
 #include <sys/wait.h>
 #include <unistd.h>
@@ -56,6 +57,41 @@ TEST_F(Library, ASessionGoesOnByItsToken) {
             Texts{"1"});
   EXPECT_EQ(Session(client_, "nonsense").Do(Get{.bucket = "b", .key = "k"}).code(),
             ErrorCode::kInvalidArgument);
+}
+
+TEST_F(Library, RowsAreReadByPagesFoundByTermsAndDeletedByRanges) {
+  for (const char* sort : {"1", "2", "3"}) {
+    const Put put{.bucket = "inbox",
+                  .key = "ann",
+                  .value = sort,
+                  .sort = sort,
+                  .terms = {{"from", *sort == '2' ? "bob" : "eve"}}};
+    ASSERT_TRUE(client_.Do(put));
+  }
+  using Sorts = std::vector<std::string>;
+  const auto sorts_of = [](const Reply& page) {
+    EXPECT_EQ(page.error(), "");
+    Sorts sorts;
+    for (const Reply& row : page.rows()) {
+      EXPECT_EQ(TextsOf(row), Texts{std::string(row.sort())});
+      sorts.emplace_back(row.sort());
+    }
+    return sorts;
+  };
+  Rows newest{.bucket = "inbox", .key = "ann", .range = {.reverse = true, .limit = 2}};
+  const Reply first = client_.Do(newest);
+  EXPECT_EQ(sorts_of(first), (Sorts{"3", "2"}));
+  const std::string next = first.next();
+  newest.range.after = next;
+  EXPECT_EQ(sorts_of(client_.Do(newest)), Sorts{"1"});
+
+  const Find from_eve{.bucket = "inbox", .index = "from", .term = "eve"};
+  EXPECT_EQ(sorts_of(client_.Do(from_eve)), (Sorts{"1", "3"}));
+  EXPECT_EQ(client_.Do(DeleteRows{.bucket = "inbox", .key = "ann"}).code(),
+            ErrorCode::kInvalidArgument);
+  EXPECT_EQ(client_.Do(DeleteRows{.bucket = "inbox", .key = "ann", .range = {.to = "2"}}).deleted(),
+            2U);
+  EXPECT_EQ(sorts_of(client_.Do(from_eve)), Sorts{"3"});
 }
 
 TEST_F(Library, UpdateKeepsTheExpiryThatItHasReadUnlessItIsGivenAnother) {

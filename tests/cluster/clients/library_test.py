@@ -93,6 +93,7 @@ class LibraryTest(unittest.TestCase):
 
     def test_sessions_transactions_followers_and_replicas(self):
         self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
+        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "inbox", "indexes=from").returncode, harness.OK)
         self.make_linearizable("bank")
         run(os.path.join(harness.BIN, "libeddy_cluster_test"), env={"EDDY_NODE": self.nodes})
 

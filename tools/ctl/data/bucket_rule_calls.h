@@ -24,8 +24,8 @@ std::optional<insight::BucketRules> AskBucketRules(const GlobalOptions& global,
 
 // Describes all buckets, databases and tables. Empty if no member reports its rules.
 std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& global);
-// The same for the tables that lie in those buckets. They need a majority of their primary replicas,
-// whatever quorums the bucket has.
+// The same for the tables that lie in those buckets. They need a majority of their primary
+// replicas, whatever quorums the bucket has.
 std::vector<insight::BucketVerdict> AskTableVerdicts(const GlobalOptions& global);
 
 }  // namespace eddy::tools

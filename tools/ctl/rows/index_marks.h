@@ -22,7 +22,8 @@ inline constexpr const char* kIndexRepairsSetting = "record/index_repairs";
 std::map<std::string, insight::BucketIndexes> IndexesByBucket(
     const nlohmann::ordered_json& settings);
 
-// Marks the buckets with indexes that `is_concerned` accepts. `why` completes "needs a repair, because".
+// Marks the buckets with indexes that `is_concerned` accepts. `why` completes "needs a repair,
+// because".
 [[nodiscard]] Status MarkIndexes(const GlobalOptions& global,
                                  const std::function<bool(const std::string& bucket)>& is_concerned,
                                  const std::string& why);

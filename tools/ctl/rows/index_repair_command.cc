@@ -119,7 +119,7 @@ ExitCode RepairBucketIndexes(const GlobalOptions& global, const std::string& buc
                  {"added", counts.added},
                  {"removed", counts.removed}});
   } else {
-    output.Line(fmt::format("{} keys checked, {} entries added, {} removed",
+    output.Line(fmt::format("keys checked: {}, entries added: {}, removed: {}",
                             FormatCount(counts.checked), FormatCount(counts.added),
                             FormatCount(counts.removed)));
   }

@@ -41,7 +41,8 @@ std::optional<std::string> TimeColumn(const std::string& text) {
     return SortableTime(*ms / 1000, fmt::format("{:03}", *ms % 1000));
   }
   static const std::regex form(
-      R"((\d{4})[-/](\d\d?)[-/](\d\d?)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(?:Z|UTC|([+-]\d\d):?(\d\d)?)?)",
+      R"((\d{4})[-/](\d\d?)[-/](\d\d?)(?:[T ](\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?)"
+      R"( ?(?:Z|UTC|([+-]\d\d):?(\d\d)?)?)",
       std::regex::icase);
   std::smatch parts;
   if (text.size() > 64 || !std::regex_match(text, parts, form)) return std::nullopt;

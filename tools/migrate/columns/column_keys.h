@@ -1,9 +1,9 @@
-// How the columns of a table's row become a key and a sort key that compares as the columns do. Pure.
+// How the columns of a row become a key, and a sort key that compares as the columns do. Pure.
 //
-//   key  = the columns, with ':' between them, and then a backslash before each ':' and backslash in them
+//   key  = the columns, joined by ':', and then with a backslash before their ':' and backslashes
 //   sort = the columns, with a tab between them:
 //            text      as it is
-//            int       20 digits; a negative one is '-' and its distance from the least 64-bit number
+//            int       20 digits; if negative, '-' and its distance from the least 64-bit number
 //            time      2027-01-05T09:00:00.000Z
 //            timeuuid  2027-01-05T09:00:00.0000000Z, a space and the UUID
 #pragma once

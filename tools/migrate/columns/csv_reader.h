@@ -1,5 +1,5 @@
-// The records of a CSV file with a header. The header is the first line that has the wanted columns,
-// in any letter case and with a comma, semicolon, tab or bar between them. One thread.
+// The records of a CSV file with a header. The header is the first line that has the wanted
+// columns, in any letter case and with a comma, semicolon, tab or bar between them. One thread.
 #pragma once
 
 #include <cstdint>

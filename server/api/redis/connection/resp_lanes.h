@@ -6,8 +6,8 @@
 //
 //   Add ──▶ waits for its lane ──▶ ready ──▶ submitted, alone or in a run of reads ──▶ settled
 //
-// After a temporary error, the operations that wait for the same key are refused. Otherwise an LTRIM
-// would remove what a failed LRANGE has not returned.
+// After a temporary error, the operations that wait for the same key are refused. Otherwise an
+// LTRIM would remove what a failed LRANGE has not returned.
 //
 // It has no socket and no clock, and its host bounds the number of operations. Loop thread only.
 #pragma once

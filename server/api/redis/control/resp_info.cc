@@ -479,9 +479,9 @@ std::span<const RespCommand> RespInfoCommands() {
       {"TIME", 1, kDoor | kFast, kNoKeys, RespRunTime, "server", "2.6.0",
        "Returns the time of this node."},
       {"WAIT", 3, kNoFlags, kNoKeys, RespRunWait, "generic", "3.0.0",
-       "Returns how many replicas acknowledged this connection's last write."},
+       "Waits until replicas have this connection's writes."},
       {"WAITAOF", 4, kNoFlags, kNoKeys, RespRunWaitAof, "generic", "7.2.0",
-       "Returns how many replicas have synced this connection's last write."},
+       "Waits until replicas have synced this connection's writes."},
   });
   return kCommands;
 }
