@@ -1,6 +1,7 @@
 #include "storage/records/apply.h"
 
 #include <algorithm>
+#include <cstring>
 #include <span>
 #include <utility>
 
@@ -73,8 +74,32 @@ void AddEqualSiblings(const Record& record, const PutVerb& verb, CausalContext* 
   }
 }
 
+// Makes `encoded` from the large values that `stored` has too, so that a new sibling travels
+// without the others. Empty: there are none.
+std::string PatchKeepingSiblings(const Record& record, const lattice::Dot& added,
+                                 std::string_view stored, std::string_view encoded) {
+  constexpr size_t kKeptValueBytesMin = 1024;
+  const auto find = [](std::string_view bytes, std::string_view value) {
+    return static_cast<const char*>(memmem(bytes.data(), bytes.size(), value.data(), value.size()));
+  };
+  std::optional<PatchWriter> patch;
+  std::string_view rest_of_stored = stored;
+  for (const lattice::Sibling& sibling : record.siblings()) {
+    const size_t size = sibling.value.size();
+    if (sibling.dot == added || size < kKeptValueBytesMin) continue;
+    const char* const before = find(rest_of_stored, sibling.value);
+    const char* const after = find(encoded, sibling.value);
+    if (before == nullptr || after == nullptr) continue;
+    if (!patch) patch.emplace(stored);
+    patch->Add({encoded.data(), after}, {before, size});
+    rest_of_stored = {before + size, stored.data() + stored.size()};
+    encoded = {after + size, encoded.data() + encoded.size()};
+  }
+  return patch ? std::move(*patch).Finish(encoded) : std::string();
+}
+
 Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t remembered_since,
-                             uint32_t* siblings) {
+                             Applied* applied) {
   Result<Record> record = DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
   if (put->seen.has_value() && !ReplacesAll(*put->seen, {}, *record)) {
@@ -93,8 +118,8 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
   put->sibling.timestamp = types::TimestampAfterStrings(*record, put->sibling.timestamp);
   const uint32_t siblings_before = LiveSiblings(*record, at);
   record->Put(seen, std::move(put->sibling), history);
-  *siblings = LiveSiblings(*record, at);
-  if (*siblings > put->siblings_max && *siblings > siblings_before) {
+  applied->siblings = LiveSiblings(*record, at);
+  if (applied->siblings > put->siblings_max && applied->siblings > siblings_before) {
     return Fail(
         Code::kTooLarge,
         fmt::format(
@@ -110,6 +135,7 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
                             "the context of that reply, which replaces them (eddyctl put does)",
                             stored.size(), kWrittenRecordBytesMax));
   }
+  applied->patch = PatchKeepingSiblings(*record, dot, stored, encoded);
   return encoded;
 }
 
@@ -711,7 +737,7 @@ bool ReplacesAll(const StoreVerb& verb, const Record& stored) {
 Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t remembered_since,
                           const Dot& newest, Applied* applied) {
   if (auto* put = std::get_if<PutVerb>(&verb->action)) {
-    return ApplyPut(put, stored, remembered_since, &applied->siblings);
+    return ApplyPut(put, stored, remembered_since, applied);
   }
   if (auto* edit = std::get_if<EditVerb>(&verb->action)) {
     return ApplyEdit(edit, stored, remembered_since, applied);

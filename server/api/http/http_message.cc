@@ -1,6 +1,7 @@
 #include "server/api/http/http_message.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 
 #include <fmt/chrono.h>
@@ -328,6 +329,14 @@ int HttpReader::OnBody(const char* at, size_t size) {
             R"({{"__type":"com.amazon.coral.validate#ValidationException","message":"{}"}})",
             text)};
     return -1;
+  }
+  // The announced length is trusted only in part, because a client may never send the rest.
+  if (const size_t needed = request_.body.size() + size; needed > request_.body.capacity()) {
+    const std::string* const header = request_.Header("content-length");
+    size_t announced = 0;
+    if (header != nullptr)
+      std::from_chars(header->data(), header->data() + header->size(), announced);
+    request_.body.reserve(std::max(needed, std::min(announced, 64 * needed)));
   }
   request_.body.append(at, size);
   return 0;

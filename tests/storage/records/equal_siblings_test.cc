@@ -11,6 +11,7 @@
 #include "model/types/string_notes.h"
 #include "storage/records/apply.h"
 #include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 
 namespace eddy::storage {
 namespace {
@@ -81,6 +82,26 @@ TEST(EqualSiblings, ARepeatedPutSurvivesADeleteThatHasSeenOnlyTheFirst) {
   lattice::Record second = AfterPut(first, {.dot = {{1, 1}, 2}, .value = "v"}).value();
   second.Delete(first.context());
   EXPECT_EQ(second.siblings().size(), 1U);
+}
+
+TEST(Siblings, APutBesideLargeOnesMakesAPatchWithOnlyItsOwnValue) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Random random(seed);
+    std::string stored;
+    for (uint64_t counter = 1; counter <= 8; ++counter) {
+      // Values that contain each other are the hardest to tell apart.
+      const std::string value(random.Between(2'000, 9'000), random.Chance(1, 2) ? 'a' : 'b');
+      const lattice::Dot dot{{random.Between(1, 4), 1}, counter};
+      StoreVerb verb{.action = PutVerb{lattice::CausalContext(), {.dot = dot, .value = value}, {}}};
+      Applied applied;
+      const std::string record = Apply(&verb, stored, counter, dot, &applied).value();
+      if (!stored.empty()) {
+        EXPECT_EQ(ApplyPatch(applied.patch, stored).value(), record) << seed;
+        EXPECT_LT(applied.patch.size(), value.size() + 1'000) << seed;
+      }
+      stored = record;
+    }
+  }
 }
 
 TEST(EqualSiblings, ARepeatedPutIsTakenAtTheLimitAndAnotherValueIsNot) {

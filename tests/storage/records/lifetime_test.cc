@@ -22,7 +22,7 @@ TEST(Lifetime, ARecordIsNoGarbageWhileAnOlderSiblingLives) {
       sibling.expires_at = writer == 2 ? soon : lattice::Sibling::kNever;
       sibling.metadata = metadata;
       lattice::CausalContext context;
-      context.Add(sibling.dot);
+      context.Add({.actor = sibling.dot.actor, .after = 0, .last = 1});
       record.Join(lattice::Record::FromParts(context, {sibling}).value());
     }
     ASSERT_EQ(record.siblings().size(), 2U);
