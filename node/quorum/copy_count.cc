@@ -103,10 +103,10 @@ void CopyCount::AskMembers(OpContext& context) {
       continue;
     }
     asked_.insert(peer);
-    context.Send(
-        peer, wire::ForwardRequest{.op = op_,
-                                   .request = CopiesRequestWith(
-                                       bucket_, is_last_round_ ? kRoundOfHints : kRoundOfWrites)});
+    wire::ClientRequest request =
+        CopiesRequestWith(bucket_, is_last_round_ ? kRoundOfHints : kRoundOfWrites);
+    request.deadline = deadline_ - context.now.monotonic;
+    context.Send(peer, wire::ForwardRequest{.op = op_, .request = std::move(request)});
   }
 }
 

@@ -49,8 +49,9 @@ Result<std::vector<std::string>> CheckWords(const Json& entry) {
       "give a \"version\" (the ETag of a read), a \"value\", or \"exists\": true or false";
   std::vector<std::string> words = {"EDDY.CHECK"};
   if (const auto version = entry.find("version"); version != entry.end()) {
-    if (!version->is_string()) return Wrong("checks", kWants);
-    words.push_back("=" + version->get<std::string>());
+    // Null is how a failed check reports an absent key.
+    if (!version->is_string() && !version->is_null()) return Wrong("checks", kWants);
+    words.push_back(version->is_null() ? "!*" : "=" + version->get<std::string>());
   } else if (const auto exists = entry.find("exists"); exists != entry.end()) {
     if (!exists->is_boolean()) return Wrong("checks", kWants);
     words.emplace_back(exists->get<bool>() ? "=*" : "!*");

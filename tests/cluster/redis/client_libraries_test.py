@@ -8,6 +8,7 @@ import urllib.request
 import harness
 from harness import RESP, STANDALONE, RespError, wait_until
 from leader_failure_test import leader_of
+from tracking_test import Caching
 
 LOGGED = "redis:0"
 
@@ -22,6 +23,8 @@ class ClientLibrariesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(harness.Cluster(flags=("--standalone-port", str(STANDALONE))))
+        assert cls.cluster.nodes[0].ctl("bucket", "create", LOGGED, "log=true").returncode == harness.OK
+        cls.cluster.wait_for_settings()
 
     def setUp(self):
         self.leader = leader_of(self.cluster, LOGGED)
@@ -47,6 +50,23 @@ class ClientLibrariesTest(unittest.TestCase):
                 node.signal(signal.SIGCONT)
         self.assertEqual(client.receive(), 2)
         self.assertEqual(client.ask("GET", "visits"), b"2")
+
+    def test_a_tracking_client_without_a_majority_loses_its_cache_but_gets_the_reply_to_its_write(self):
+        client, sentinel = self.enterContext(Caching(self.leader, port=STANDALONE)), self.connect(STANDALONE)
+        client.ask("SET", "tracked", 1)
+        client.get(b"tracked")
+        for node in self.others:
+            node.signal(signal.SIGSTOP)
+        try:
+            client.send("INCR", "tracked")
+            self.assertEqual(client.file.peek(1)[:1], b">")
+            with self.assertRaisesRegex(RespError, "^CLUSTERDOWN .*'ping'"):
+                wait_until(lambda: sentinel.ask("PING") != b"PONG", "the node to miss its majority")
+        finally:
+            for node in self.others:
+                node.signal(signal.SIGCONT)
+        self.assertEqual(client.receive(), 2)
+        self.assertIn(None, client.told)
 
     def test_wait_counts_every_replica_that_has_the_writes(self):
         for port in (STANDALONE, RESP):

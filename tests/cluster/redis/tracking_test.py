@@ -14,8 +14,8 @@ OWN_WRITE_KEPT_SECONDS = 2  # after that, a node takes a replica's report for an
 class Caching(harness.RespClient):
     """As client libraries do it, in RESP3."""
 
-    def __init__(self, node: harness.Node, *options: str):
-        super().__init__(node.address)
+    def __init__(self, node: harness.Node, *options: str, port: int = harness.RESP):
+        super().__init__(node.address, port)
         self.kept, self.told = {}, []
         self.ask("HELLO", 3)
         self.ask("CLIENT", "TRACKING", "ON", *options)

@@ -501,7 +501,8 @@ class OlderLogTest : public testing::Test {
       rows_.Write(engine.get(), i, i + 1, 2000);
       // Small syncs make the logs padded.
       ASSERT_TRUE(i % 25 != 0 || engine->Sync().has_value());
-      ASSERT_TRUE(!with_unlogged || engine->Write({{Space::kMeta, "x", "y"}}, Logging::kUnlogged));
+      if (!with_unlogged) continue;
+      ASSERT_TRUE(engine->Write({{Space::kMeta, "x", "y"}}, Logging::kUnlogged).has_value());
     }
     ASSERT_TRUE(engine->Sync().has_value());
     WaitUntilIdle(engine.get());

@@ -593,8 +593,7 @@ void RespPipeline::Render(Place* place) {
 
 bool RespPipeline::MayWriteFollow() {
   if (has_failed()) return false;
-  return places_with_writes_ > first_place_ ||
-         (is_in_command_ ? has_successor_ : outlet_->UnreadBytes() > 0);
+  return AwaitsWrite() || (is_in_command_ ? has_successor_ : outlet_->UnreadBytes() > 0);
 }
 
 void RespPipeline::Review(Place* place, size_t start) {

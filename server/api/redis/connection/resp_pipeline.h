@@ -69,6 +69,7 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   bool HasRoom() const;
   // Whether replies are still to come.
   bool Awaits() const { return first_place_ != end_place_; }
+  bool AwaitsWrite() const { return places_with_writes_ > first_place_; }
   bool closed() const { return closed_; }
   bool ending() const { return ending_; }  // since AnswerAndClose
   // Commands and replies that are held, and what is kept for those to come.

@@ -158,7 +158,8 @@ void RespRunPing(const RespCall& call) {
     writer.Bulk("pong");
     writer.Bulk(has_text ? call.arguments[1] : "");
   } else if (const std::string refusal = RefusalOfPing(call); !refusal.empty()) {
-    writer.Error(refusal);
+    // rueidis sends PING behind UNSUBSCRIBE, and panics at any other error that does not name it.
+    writer.Error(refusal.starts_with("LOADING") ? refusal : refusal + " (reply to 'ping')");
   } else if (has_text) {
     writer.Bulk(call.arguments[1]);
   } else {

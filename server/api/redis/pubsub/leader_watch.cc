@@ -98,8 +98,16 @@ void LeaderWatch::Read(Front* front, uint32_t database) {
 }
 
 void LeaderWatch::CloseClientsOf(uint32_t database) {
-  const size_t closed = clients_.CloseIf(
-      [&](const RespClient& client) { return (DatabasesOf(client) >> database & 1) != 0; });
+  const size_t closed = clients_.CloseIf([&](const RespClient& client) {
+    if ((DatabasesOf(client) >> database & 1) == 0) return false;
+    RespPipeline& pipeline = *client.pipeline;
+    if (!pipeline.AwaitsWrite() || client.waits != nullptr || client.waits_for_replicas)
+      return true;
+    // A library would send the write again, so the connection closes only after its reply.
+    clients_.tracking().EmptyCacheOf(client);
+    if (!pipeline.ending()) pipeline.AnswerAndClose({});
+    return false;
+  });
   if (closed == 0 || !clients_.warn) return;
   clients_.warn(fmt::format(
       "closed {} subscribed, tracking or blocked clients, because this node cannot read {}: see "

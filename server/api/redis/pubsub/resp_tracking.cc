@@ -282,6 +282,13 @@ void RespTracking::Flushed(std::string_view bucket) {
   }
 }
 
+void RespTracking::EmptyCacheOf(const RespClient& client) {
+  const auto tracker = trackers_.find(client.id);
+  if (tracker == trackers_.end()) return;
+  tracker->second.read_places = 0;
+  Tell(client.id, std::nullopt);
+}
+
 void RespTracking::ForgetAll() {
   last_change_of_all_ = ++changes_;
   expiries_.clear();

@@ -99,6 +99,8 @@ class RespTracking {
   void Changed(const std::string& key, std::optional<uint32_t> database = {});
   // Tells the clients that have used this database to empty their caches.
   void Flushed(std::string_view bucket);
+  // Tells this one at once, because its connection is about to close.
+  void EmptyCacheOf(const RespClient& client);
   // Tells every client to empty its cache.
   void ForgetAll();
   void Expire(Now now);
