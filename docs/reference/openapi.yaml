@@ -7,7 +7,10 @@ info:
     The data and admin APIs of the Eddy key-value store. Any node accepts any key.
 
     In a query, encode a space as `%20` and a plus sign as `%2B`. In JSON, a name or value that is not text is in a field that ends
-    in `_base64`. Later versions may add fields to any response. Every `GET` of a key, a probe or an admin call also accepts `HEAD`.
+    in `_base64`. Later versions may add fields to any response. Every `GET` of a range, a probe or an admin call also accepts `HEAD`.
+
+    Every response of a node has the header `X-Eddy-Reply`. A response without it is a proxy's, and says nothing about a key or a write.
+    Proxies change paths such as `..` and `a//b`, so `/kv/{bucket}/` and `/rows/{bucket}/` also take such a key as the parameter `key`.
 servers:
   - url: "{scheme}://{host}:{port}"
     variables:
@@ -16,7 +19,7 @@ servers:
       port: {default: "7480"}
 security: [{}, {basic: []}, {bearer: []}]
 tags:
-  - {name: data, description: "Keys, transactions and change feeds."}
+  - {name: data, description: "Keys, rows, indexes, batches, transactions and change feeds."}
   - {name: monitoring, description: "Probes, metrics and the web console."}
   - {name: admin, description: The calls behind eddyctl and the web console.}
 
@@ -52,6 +55,24 @@ components:
     sloppy: {name: sloppy, in: query, schema: {type: boolean}, description: Whether fallback nodes count towards the quorum.}
     timeout: {name: timeout, in: query, schema: {type: string, example: 250ms}, description: How long to wait for replicas or a change.}
     prefix: {name: prefix, in: query, schema: {type: string}, description: Only keys with this prefix.}
+    sort: {name: sort, in: query, schema: {type: string, minLength: 1}, description: The sort key of one of the key's rows.}
+    all: {name: all, in: query, schema: {type: boolean}, description: "Returns all siblings as JSON, also equal ones."}
+    values: {name: values, in: query, schema: {type: boolean}, description: "`false` returns siblings as JSON, without their values."}
+    dot: {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
+    wait: {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
+    rangePrefix: {name: prefix, in: query, schema: {type: string}, description: Only sort keys or terms with this prefix.}
+    from: {name: from, in: query, schema: {type: string}, description: "The least sort key or term, inclusive."}
+    to: {name: to, in: query, schema: {type: string}, description: "The greatest sort key or term, inclusive."}
+    reverse: {name: reverse, in: query, schema: {type: boolean}, description: Begins with the greatest.}
+    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}, description: The size of a page.}
+    after: {name: after, in: query, schema: {type: string}, description: The `next` of the previous page.}
+    RequestId:
+      name: X-Eddy-Request-Id
+      in: header
+      schema: {type: string, minLength: 1}
+      description: >-
+        A unique text, such as a UUID. A repeated command, conditional write, or write in a linearizable bucket then takes effect
+        once, and gets the first response or 504. A retry appends `; age=MILLISECONDS`, the time since the first attempt.
     Context:
       name: X-Eddy-Context
       in: header
@@ -70,6 +91,11 @@ components:
     Session: {schema: {type: string}, description: For the session's next request.}
     NoPrimary: {schema: {type: boolean}, description: None of the key's primary replicas answered.}
     Blind: {schema: {type: boolean}, description: "A read without `X-Eddy-For-Update` would have failed, so the key may hold other values."}
+    RequestIds: {schema: {type: boolean}, description: Every member of the cluster recognises a repeated write by its request id.}
+    ExpiresAt: {schema: {type: integer, format: int64}, description: The expiry in Unix milliseconds.}
+    WrittenAt: {schema: {type: integer, format: int64}, description: "When the value was written, in Unix milliseconds."}
+    Type: {schema: {type: string}, description: The type of a Redis collection.}
+    Typed: {schema: {type: boolean}, description: The `Content-Type` is the one that was stored with the value.}
     ETag: {schema: {type: string}, description: "The key's version, in quotes."}
 
   responses:
@@ -80,6 +106,7 @@ components:
       headers:
         X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
+        X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
       content:
         application/json: {schema: {$ref: "#/components/schemas/ErrorResponse"}}
         text/plain: {schema: {type: string}}
@@ -89,6 +116,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         X-Eddy-Context: {$ref: "#/components/headers/Context"}
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
+        X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
       content:
         application/json: {schema: {$ref: "#/components/schemas/ErrorResponse"}}
     Written:
@@ -98,6 +126,12 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         X-Eddy-Context: {$ref: "#/components/headers/Context"}
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
+        X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
+    RangePage:
+      description: A page. It can be short or empty although it has a `next`.
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/RangePage"}}
+        application/x-eddy-frames: {schema: {$ref: "#/components/schemas/Frames"}}
 
   schemas:
     Quorum:
@@ -126,9 +160,17 @@ components:
         bytes: {type: integer, format: int64}
         content_type: {type: string}
         metadata: {type: object, additionalProperties: {type: string}}
+        index: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "The value's terms, by index."}
         type: {type: string, description: The type of a Redis collection.}
         value: {description: "A string, or the JSON of a Redis collection. Omitted if the values are too large together."}
         value_base64: {type: string, format: byte}
+        value_frame: {type: integer, description: The number of the frame that has the value.}
+    Frames:
+      description: >-
+        A series of frames, each after its length in four bytes, big-endian. The last frame is the JSON document, in which
+        `"value_frame": 0` stands for the first frame. A response has this form only if `Accept` names its type.
+      type: string
+      format: binary
     KeyState:
       type: object
       required: [context, siblings]
@@ -146,6 +188,8 @@ components:
       properties:
         key: {type: string}
         key_base64: {type: string, format: byte}
+        sort: {type: string}
+        sort_base64: {type: string, format: byte}
         context: {type: string}
         version: {type: string}
         siblings: {type: array, items: {$ref: "#/components/schemas/Sibling"}}
@@ -164,6 +208,117 @@ components:
               siblings: {type: integer}
               bytes: {type: integer, format: int64}
         next: {type: string, description: Pass it as `after`. The last page has none.}
+    Row:
+      description: A row of a range, or a key or row that a look-up has found. Only the latter has `term` and `key`.
+      type: object
+      required: [context, siblings]
+      properties:
+        term: {type: string}
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        sort: {type: string}
+        sort_base64: {type: string, format: byte}
+        context: {type: string}
+        version: {type: string}
+        siblings: {type: array, items: {$ref: "#/components/schemas/Sibling"}}
+    RangePage:
+      description: >-
+        Has `rows` for a read of rows, `keys` for a look-up, and `deleted` for a delete. If `answered` is below `needed`, too few
+        primary replicas have answered, and recent writes may be missing.
+      type: object
+      required: [needed, answered]
+      properties:
+        rows: {type: array, items: {$ref: "#/components/schemas/Row"}}
+        keys: {type: array, items: {$ref: "#/components/schemas/Row"}}
+        deleted: {type: integer}
+        next: {type: string, description: Pass it as `after`. The last page has none.}
+        next_base64: {type: string, format: byte, description: Pass its bytes as `after`.}
+        needed: {type: integer}
+        answered: {type: integer}
+    Command:
+      type: object
+      required: [command]
+      properties:
+        command:
+          description: A single-key Redis command without its key.
+          type: array
+          minItems: 1
+          items:
+            anyOf:
+              - {type: string}
+              - {type: number}
+              - {type: object, required: [base64], properties: {base64: {type: string, format: byte}}}
+          example: [HINCRBY, logins, 1]
+        request_id: {type: string, minLength: 1, description: A unique text. A retry with the same id never counts twice.}
+        sent_ago_ms: {type: integer, format: int64, minimum: 0, description: "In a retry, the time since the first attempt."}
+    CommandResult:
+      type: object
+      properties:
+        answer: {description: The reply of the command.}
+        blind: {type: boolean, description: "No primary replica has seen the addition yet, so it has no answer."}
+    BatchOptions:
+      description: Like the query parameters of a single request. Those of an operation override those of its batch.
+      type: object
+      properties:
+        r: {$ref: "#/components/schemas/Quorum"}
+        pr: {$ref: "#/components/schemas/Quorum"}
+        w: {$ref: "#/components/schemas/Quorum"}
+        pw: {$ref: "#/components/schemas/Quorum"}
+        "n": {type: integer}
+        sloppy: {type: boolean}
+        timeout: {type: string, example: 250ms}
+    BatchOperation:
+      allOf:
+        - $ref: "#/components/schemas/KeyName"
+        - $ref: "#/components/schemas/BatchOptions"
+        - type: object
+          required: [op]
+          properties:
+            op: {type: string, enum: [get, put, delete]}
+            all: {type: boolean, description: For a get.}
+            values: {type: boolean, description: For a get.}
+            dot: {type: string, description: For a get.}
+            for_update: {type: boolean, description: For a get.}
+            context: {type: string, description: For a put or a delete.}
+            if_match: {type: string, description: For a put or a delete. A version.}
+            if_none_match: {type: string, description: "For a put or a delete. A version, or `*`."}
+            value: {type: string, description: This and the following are for a put.}
+            value_base64: {type: string, format: byte}
+            value_frame: {type: integer}
+            ttl_ms: {type: integer, format: int64, minimum: 1}
+            expires_at_ms: {type: integer, format: int64, minimum: 100000000000}
+            content_type: {type: string}
+            metadata: {type: object, additionalProperties: {type: string}}
+            index:
+              type: object
+              additionalProperties: {anyOf: [{type: string}, {type: array, items: {type: string}}]}
+    Batch:
+      allOf:
+        - $ref: "#/components/schemas/BatchOptions"
+        - type: object
+          required: [operations]
+          properties:
+            bucket: {type: string, description: For the operations that name none.}
+            bucket_base64: {type: string, format: byte}
+            operations: {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/BatchOperation"}}
+    BatchResult:
+      type: object
+      required: [status]
+      properties:
+        status: {type: integer, description: "That of a single request, except that a get with siblings has 200."}
+        error: {$ref: "#/components/schemas/Error"}
+        context: {type: string}
+        version: {type: string}
+        siblings: {type: array, items: {$ref: "#/components/schemas/Sibling"}}
+        needed: {type: integer}
+        answered: {type: integer}
+        no_primary: {type: boolean}
+        blind: {type: boolean}
+    BatchResults:
+      type: object
+      required: [results]
+      properties:
+        results: {type: array, items: {$ref: "#/components/schemas/BatchResult"}}
     KeyName:
       type: object
       properties:
@@ -171,6 +326,8 @@ components:
         bucket_base64: {type: string, format: byte}
         key: {type: string}
         key_base64: {type: string, format: byte}
+        sort: {type: string}
+        sort_base64: {type: string, format: byte}
     TransactionCheck:
       description: Has one of `version`, `value` and `exists`.
       allOf:
@@ -208,6 +365,8 @@ components:
         bucket_base64: {type: string, format: byte}
         key: {type: string}
         key_base64: {type: string, format: byte}
+        sort: {type: string}
+        sort_base64: {type: string, format: byte}
         version: {type: string, nullable: true}
         value: {type: string, nullable: true}
         value_base64: {type: string, format: byte}
@@ -801,20 +960,22 @@ paths:
       - $ref: "#/components/parameters/replicas"
       - $ref: "#/components/parameters/sloppy"
       - $ref: "#/components/parameters/timeout"
-      - $ref: "#/components/parameters/IfMatch"
-      - $ref: "#/components/parameters/IfNoneMatch"
-      - $ref: "#/components/parameters/Session"
+      - $ref: "#/components/parameters/sort"
     get:
       operationId: getKey
       tags: [data]
-      summary: Reads a key.
+      summary: Reads a key or a row.
+      description: A value comes with its `Content-Type`, and with a header `X-Eddy-Meta-NAME` for each entry of its metadata.
       parameters:
         - $ref: "#/components/parameters/r"
         - $ref: "#/components/parameters/pr"
-        - {name: all, in: query, schema: {type: boolean}, description: "Returns all siblings as JSON, also equal ones."}
-        - {name: values, in: query, schema: {type: boolean}, description: "`false` is like `all`, without the values."}
-        - {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
-        - {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
+        - $ref: "#/components/parameters/all"
+        - $ref: "#/components/parameters/values"
+        - $ref: "#/components/parameters/dot"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/Session"
         - {name: X-Eddy-For-Update, in: header, schema: {type: string}, description: "`true`, or `w=N` with the quorum of the PUT that follows. That quorum then suffices."}
       responses:
         "200":
@@ -825,20 +986,24 @@ paths:
             ETag: {$ref: "#/components/headers/ETag"}
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
-            X-Eddy-Expires-At-Ms: {schema: {type: integer, format: int64}, description: The expiry in Unix milliseconds.}
-            X-Eddy-Type: {schema: {type: string}, description: The type of a Redis collection.}
-            X-Eddy-Typed: {schema: {type: boolean}, description: The `Content-Type` is the one that was stored with the value.}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
+            X-Eddy-Expires-At-Ms: {$ref: "#/components/headers/ExpiresAt"}
+            X-Eddy-Written-Ms: {$ref: "#/components/headers/WrittenAt"}
+            X-Eddy-Type: {$ref: "#/components/headers/Type"}
+            X-Eddy-Typed: {$ref: "#/components/headers/Typed"}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json:
               schema:
                 anyOf: [{$ref: "#/components/schemas/KeyState"}, {type: object}, {type: array, items: {}}]
+            application/x-eddy-frames: {schema: {$ref: "#/components/schemas/Frames"}}
         "304":
           description: The key still has the version in `If-None-Match` or `wait`.
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
         "404":
           description: The key does not exist. Use the context for the write that creates it.
           headers:
@@ -846,6 +1011,7 @@ paths:
             X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
           content:
             application/json: {schema: {$ref: "#/components/schemas/KeyState"}}
         "409":
@@ -853,32 +1019,83 @@ paths:
           headers:
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
           content:
             application/json: {schema: {$ref: "#/components/schemas/KeyState"}}
+            application/x-eddy-frames: {schema: {$ref: "#/components/schemas/Frames"}}
         "412": {$ref: "#/components/responses/ConditionFailed"}
         default: {$ref: "#/components/responses/Error"}
+    head:
+      operationId: headKey
+      tags: [data]
+      summary: Returns the status and the headers of a read, without moving the value between replicas that agree.
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/pr"
+        - $ref: "#/components/parameters/all"
+        - $ref: "#/components/parameters/values"
+        - $ref: "#/components/parameters/dot"
+        - $ref: "#/components/parameters/wait"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/Session"
+      responses:
+        "200":
+          description: The key exists.
+          headers:
+            X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
+            X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
+            ETag: {$ref: "#/components/headers/ETag"}
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
+            X-Eddy-Expires-At-Ms: {$ref: "#/components/headers/ExpiresAt"}
+            X-Eddy-Written-Ms: {$ref: "#/components/headers/WrittenAt"}
+            X-Eddy-Type: {$ref: "#/components/headers/Type"}
+            X-Eddy-Typed: {$ref: "#/components/headers/Typed"}
+        default:
+          description: Any other status of a `GET`, such as 404 or 409.
+          headers:
+            X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
+            X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
+            ETag: {$ref: "#/components/headers/ETag"}
+            X-Eddy-Context: {$ref: "#/components/headers/Context"}
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
     put:
       operationId: putKey
       tags: [data]
-      summary: Writes a key.
-      description: In a linearizable bucket, an outdated context fails with the code `conflict`.
+      summary: Writes a key or a row.
+      description: >-
+        The value keeps its `Content-Type`, and each header `X-Eddy-Meta-NAME` as an entry of its metadata. In a linearizable bucket,
+        an outdated context fails with the code `conflict`, and an empty context or condition is refused.
       parameters:
         - $ref: "#/components/parameters/w"
         - $ref: "#/components/parameters/pw"
         - $ref: "#/components/parameters/Context"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/Session"
+        - $ref: "#/components/parameters/RequestId"
         - {name: ttl, in: query, schema: {type: string, example: 30s}, description: The value's time to live.}
         - name: metadata
           in: query
           schema: {type: boolean}
-          description: Whether the `Content-Type` and the headers `X-Eddy-Meta-*` must be stored. By default, the bucket's property decides.
+          description: "`false` drops the content type and the metadata. `true` fails in a bucket that would drop them."
+        - name: index
+          in: query
+          explode: true
+          schema: {type: array, items: {type: string, example: "email:ann@example.org"}}
+          description: The value's terms, each as `INDEX:TERM`.
         - name: X-Eddy-Expires-At-Ms
           in: header
-          schema: {type: integer, format: int64, minimum: 1}
+          schema: {type: integer, format: int64, minimum: 100000000000}
           description: The value's expiry in Unix milliseconds, as a read returns it. Overrides `ttl`.
       requestBody:
         required: true
         content:
           application/octet-stream: {schema: {type: string, format: binary}}
+          "*/*": {schema: {type: string, format: binary}}
       responses:
         "204": {$ref: "#/components/responses/Written"}
         "412": {$ref: "#/components/responses/ConditionFailed"}
@@ -891,9 +1108,37 @@ paths:
         - $ref: "#/components/parameters/w"
         - $ref: "#/components/parameters/pw"
         - $ref: "#/components/parameters/Context"
+        - $ref: "#/components/parameters/IfMatch"
+        - $ref: "#/components/parameters/IfNoneMatch"
+        - $ref: "#/components/parameters/Session"
+        - $ref: "#/components/parameters/RequestId"
       responses:
         "204": {$ref: "#/components/responses/Written"}
         "412": {$ref: "#/components/responses/ConditionFailed"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: runCommand
+      tags: [data]
+      summary: Runs a Redis command on a counter, a set, a map or another collection.
+      description: A key with several siblings or with index terms refuses every change but `SET` and `DEL` with 409.
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/pr"
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/pw"
+        - $ref: "#/components/parameters/RequestId"
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Command"}}
+      responses:
+        "200":
+          description: The command has run.
+          headers:
+            X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
+            X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CommandResult"}}
         default: {$ref: "#/components/responses/Error"}
   /kv/{bucket}/:
     get:
@@ -903,22 +1148,103 @@ paths:
       parameters:
         - $ref: "#/components/parameters/bucket"
         - $ref: "#/components/parameters/prefix"
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-        - {name: after, in: query, schema: {type: string}, description: The `next` of the previous page.}
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/r"
       responses:
         "200":
           description: A page.
           content:
             application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}
         default: {$ref: "#/components/responses/Error"}
+  /rows/{bucket}/{key}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/rangePrefix"
+      - $ref: "#/components/parameters/from"
+      - $ref: "#/components/parameters/to"
+      - $ref: "#/components/parameters/reverse"
+      - $ref: "#/components/parameters/after"
+      - $ref: "#/components/parameters/r"
+      - $ref: "#/components/parameters/pr"
+      - $ref: "#/components/parameters/sloppy"
+      - $ref: "#/components/parameters/timeout"
+    get:
+      operationId: readRows
+      tags: [data]
+      summary: Reads one page of a key's rows, in the order of their sort keys.
+      parameters:
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/values"
+      responses:
+        "200": {$ref: "#/components/responses/RangePage"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteRows
+      tags: [data]
+      summary: Deletes one page of a range of rows. A concurrent write survives.
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/pw"
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}, description: The size of a page.}
+        - {name: all, in: query, schema: {type: boolean}, description: Must be `true` if the range has no bound.}
+      responses:
+        "200": {$ref: "#/components/responses/RangePage"}
+        default: {$ref: "#/components/responses/Error"}
+  /index/{bucket}/{index}:
+    get:
+      operationId: findKeys
+      tags: [data]
+      summary: Reads one page of the keys and rows that have a term. An ordered index also takes a range of terms.
+      parameters:
+        - $ref: "#/components/parameters/bucket"
+        - {name: index, in: path, required: true, schema: {type: string, minLength: 1}}
+        - {name: term, in: query, schema: {type: string, minLength: 1}, description: Only this term.}
+        - $ref: "#/components/parameters/rangePrefix"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/reverse"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/pr"
+        - $ref: "#/components/parameters/sloppy"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/values"
+      responses:
+        "200": {$ref: "#/components/responses/RangePage"}
+        default: {$ref: "#/components/responses/Error"}
+  /batch:
+    post:
+      operationId: runBatch
+      tags: [data]
+      summary: Runs gets, puts and deletes together, not atomically. A key may appear only once.
+      parameters:
+        - $ref: "#/components/parameters/Session"
+        - $ref: "#/components/parameters/RequestId"
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Batch"}}
+          application/x-eddy-frames: {schema: {$ref: "#/components/schemas/Frames"}}
+      responses:
+        "200":
+          description: One result for each operation, in order, also if some have failed.
+          headers:
+            X-Eddy-Session: {$ref: "#/components/headers/Session"}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/BatchResults"}}
+            application/x-eddy-frames: {schema: {$ref: "#/components/schemas/Frames"}}
+        default: {$ref: "#/components/responses/Error"}
   /kv/table:{table}/{key}:
     get:
       operationId: readTable
       tags: [data]
-      summary: Reads an item of a table, or lists the items of a partition key.
+      summary: Lists the items of a table's partition key, or reads its item if the table has no sort key.
       parameters:
         - {name: table, in: path, required: true, schema: {type: string}}
-        - {name: key, in: path, required: true, schema: {type: string}, description: "`PARTITION/SORT`, or `PARTITION` alone."}
+        - {name: key, in: path, required: true, schema: {type: string}, description: The partition key.}
         - {name: from, in: query, schema: {type: string}, description: The least sort key of a listing.}
         - {name: to, in: query, schema: {type: string}, description: The greatest sort key of a listing.}
         - {name: reverse, in: query, schema: {type: boolean}}
@@ -930,11 +1256,28 @@ paths:
           content:
             application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
+  /kv/table:{table}/{key}/{sort}:
+    get:
+      operationId: readTableItem
+      tags: [data]
+      summary: Reads an item of a table that has a sort key.
+      parameters:
+        - {name: table, in: path, required: true, schema: {type: string}}
+        - {name: key, in: path, required: true, schema: {type: string}, description: The partition key.}
+        - {name: sort, in: path, required: true, schema: {type: string}, description: The sort key.}
+      responses:
+        "200":
+          description: The reply of DynamoDB's `GetItem`.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
   /txn:
     post:
       operationId: runTransaction
       tags: [data]
       summary: Runs checks, reads and writes on keys of linearizable buckets atomically.
+      parameters:
+        - $ref: "#/components/parameters/RequestId"
       requestBody:
         required: true
         content:
@@ -959,12 +1302,14 @@ paths:
         - $ref: "#/components/parameters/prefix"
         - {name: key, in: query, schema: {type: string}, description: Only this key.}
         - {name: since, in: query, schema: {type: string}, description: "A position, or `0` for all existing keys first."}
+        - {name: rows, in: query, schema: {type: boolean}, description: Also the changes of rows.}
         - {name: Last-Event-ID, in: header, schema: {type: string}, description: Overrides `since`.}
       responses:
         "200":
           description: >-
             Server-sent events, whose `id` is the position. An unnamed event has a `Change`. The events `listing` and `listed`
-            enclose a listing of all keys, and `refused` ends the stream with an `ErrorResponse`.
+            enclose a listing of all keys, and `refused` ends the stream with an `ErrorResponse`. If the stream began in the middle of
+            a listing, `listed` has `{"resumed": true}`, because the earlier keys did not come again.
           content:
             text/event-stream: {schema: {type: string}}
         default: {$ref: "#/components/responses/Error"}
@@ -991,6 +1336,7 @@ paths:
             X-Eddy-Cluster-Base64: {description: The cluster's name., schema: {type: string}}
             X-Eddy-Cluster-Id: {description: The cluster's id. Absent until the node has joined., schema: {type: string}}
             X-Eddy-Node-Id: {description: The node's id., schema: {type: string}}
+            X-Eddy-Request-Ids: {$ref: "#/components/headers/RequestIds"}
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: "#/components/responses/Error"}

@@ -18,7 +18,8 @@ import harness
 DOCUMENT = yaml.load((pathlib.Path(os.environ["EDDY_ROOT"]) / "docs/reference/openapi.yaml").read_bytes(), yaml.CSafeLoader)
 OPENAPI_SCHEMA = pathlib.Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 KEY, KEYS, CHANGES = "/kv/{bucket}/{key}", "/kv/{bucket}/", "/changes/{bucket}"
-TABLE = "/kv/table:{table}/{key}"
+TABLE, ITEM = "/kv/table:{table}/{key}", "/kv/table:{table}/{key}/{sort}"
+ROWS, INDEX = "/rows/{bucket}/{key}", "/index/{bucket}/{index}"
 ADMIN = "/admin/v1/"
 
 ARGUMENTS = {
@@ -61,6 +62,7 @@ class OpenApiTest(unittest.TestCase):
     def setUpClass(cls):
         cls.node = cls.enterClassContext(harness.Cluster(1, flags=["--enable-fault-injection"])).nodes[0]
         cls.node.ctl("bucket", "create", "bank", "consistency=linearizable").check_returncode()
+        cls.node.ctl("bucket", "create", "users", "indexes=email,age:ordered").check_returncode()
         dynamodb_support.create_table(dynamodb_support.client(cls.node), "events", "source", "at:N")
 
     @contextlib.contextmanager
@@ -70,8 +72,8 @@ class OpenApiTest(unittest.TestCase):
             with connection.getresponse() as response:
                 yield response
 
-    def text(self, method, target):
-        with self.send(method, target) as response:
+    def text(self, *request):
+        with self.send(*request) as response:
             return response.read().decode()
 
     def call(self, status, method, path, body=None, **parameters):
@@ -81,20 +83,22 @@ class OpenApiTest(unittest.TestCase):
         places = {"path": {"bucket": "shop", "key": "k"}, "query": {}, "header": {}}
         for name, value in parameters.items():
             validate(value, described[name]["schema"])
-            places[described[name]["in"]][described[name]["name"]] = value if isinstance(value, str) else json.dumps(value)
+            places[described[name]["in"]][described[name]["name"]] = value if isinstance(value, (str, list)) else json.dumps(value)
         if body is not None:
-            ((kind, content),) = operation["requestBody"]["content"].items()
+            kind, content = next(iter(operation["requestBody"]["content"].items()))
             validate(body, content["schema"])
             places["header"]["Content-Type"] = kind
             body = json.dumps(body) if kind == "application/json" else body
-        query = urllib.parse.urlencode(places["query"], quote_via=urllib.parse.quote)
+        query = urllib.parse.urlencode(places["query"], doseq=True, quote_via=urllib.parse.quote)
         with self.send(method, path.format(**places["path"]) + (query and f"?{query}"), body, places["header"]) as response:
             data = response.read()
         if status is not None:
             self.assertEqual(response.status, status, data)
         responses = operation["responses"]
         expected = responses[str(response.status) if response.status < 400 or str(response.status) in responses else "default"]
-        self.assertLessEqual({name for name in response.headers if name.startswith(("X-Eddy", "ETag"))}, set(expected.get("headers", ())))
+        self.assertIn("X-Eddy-Reply", response.headers)
+        self.assertLessEqual({name for name in response.headers if name.startswith(("X-Eddy", "ETag"))},
+                             {"X-Eddy-Reply", *expected.get("headers", ())})
         self.assertEqual(bool(data), "content" in expected)
         if data:
             kind = response.headers.get_content_type()
@@ -110,20 +114,22 @@ class OpenApiTest(unittest.TestCase):
 
     def test_every_route_method_and_parameter_is_described(self):
         # The node's refusals list what it accepts.
-        routes = {re.sub("BUCKET|KEY", lambda name: f"{{{name[0].lower()}}}", route)
+        routes = {re.sub("BUCKET|KEY|INDEX", lambda name: f"{{{name[0].lower()}}}", route)
                   for route in re.findall(r"/[\w/]*", self.text("get", "/nothing"))}
         calls = {ADMIN + call["call"] for call in json.loads(self.text("get", ADMIN))["calls"]}
-        self.assertEqual(set(DOCUMENT["paths"]), routes - {ADMIN + "CALL"} | calls | {KEYS, TABLE})
+        self.assertEqual(set(DOCUMENT["paths"]), routes - {ADMIN + "CALL"} | calls | {KEYS, TABLE, ITEM})
         for path, item in DOCUMENT["paths"].items():
-            target, methods = path.format(bucket="b", key="k", table="events"), set(item) - {"parameters"}
+            target = path.format(bucket="b", key="k", table="events", index="i", sort=1)
+            methods = set(item) - {"parameters", "head"}
             with self.subTest(path), self.send("patch", target) as response:
                 allowed = set(response.headers["Allow"].lower().split(", ")) - {"head"}
                 if path.startswith(ADMIN) or path == KEYS:
                     self.assertLessEqual(methods, allowed)
                 else:
                     self.assertEqual(methods, allowed)
-                for method in methods if path in (KEY, KEYS, CHANGES, TABLE) else ():
-                    known = json.loads(self.text(method, target + "?nothing=1"))["error"]["text"].rpartition("it takes ")[2]
+                for method in methods if path in (KEY, KEYS, ROWS, INDEX, CHANGES, TABLE) else ():
+                    command = ('{"command": ["GET"]}', {"Content-Type": "application/json"}) if method == "post" else ()
+                    known = json.loads(self.text(method, target + "?nothing=1", *command))["error"]["text"].rpartition("it takes ")[2]
                     described = {each["name"] for each in operation_of(method, path)["parameters"] if each["in"] == "query"}
                     self.assertEqual(described, set(known.split(", ")))
 
@@ -131,6 +137,8 @@ class OpenApiTest(unittest.TestCase):
         self.call(404, "get", KEY, key="cart", X_Eddy_Session="new")
         tag = self.call(204, "put", KEY, "apples", key="cart", ttl="1h", w=1, If_None_Match="*")[0]["ETag"]
         self.assertEqual(self.call(200, "get", KEY, key="cart", r=1, sloppy=False, X_Eddy_Session="new")[1], "apples")
+        self.assertEqual(self.call(200, "head", KEY, key="cart")[0]["ETag"], tag)
+        self.call(404, "head", KEY, key="absent")
         self.call(304, "get", KEY, key="cart", If_None_Match=tag)
         self.call(304, "get", KEY, key="cart", wait=tag, timeout="1ms")
         for method, body in (("get", None), ("put", "1"), ("delete", None)):
@@ -151,7 +159,7 @@ class OpenApiTest(unittest.TestCase):
             client.ask("RPUSH", b"\xff", "a")
         self.call(200, "get", KEY, bucket="redis", key="hash")
         self.call(200, "get", KEY, bucket="redis", key="%FF")
-        _, page = self.call(200, "get", KEYS, bucket="redis", limit=1)
+        _, page = self.call(200, "get", KEYS, bucket="redis", limit=1, r="one")
         self.call(200, "get", KEYS, bucket="redis", after=page["next"])
         self.call(400, "get", CHANGES, since="nonsense")
         with self.send("get", "/changes/redis?since=0") as response:
@@ -160,14 +168,45 @@ class OpenApiTest(unittest.TestCase):
         self.assertGreaterEqual(len(changes), 2)
         validate(changes, {"items": expanded(DOCUMENT["components"]["schemas"]["Change"], True)})
 
+    def test_rows_and_indexes(self):
+        for sort in "abc":
+            self.call(204, "put", KEY, "hi", bucket="users", key="ann", sort=sort, index=[f"email:{sort}@example.org", "age:31"])
+        _, page = self.call(200, "get", ROWS, bucket="users", key="ann", reverse=True, limit=2)
+        _, rest = self.call(200, "get", ROWS, bucket="users", key="ann", reverse=True, after=page["next"], values=False)
+        self.assertEqual([row["sort"] for row in page["rows"] + rest["rows"]], ["c", "b", "a"])
+        self.assertEqual(len(self.call(200, "get", INDEX, bucket="users", index="email", term="b@example.org")[1]["keys"]), 1)
+        self.assertIn("next", self.call(200, "get", INDEX, bucket="users", index="age", prefix="3", limit=1)[1])
+        self.call(400, "delete", ROWS, bucket="users", key="ann")
+        self.assertEqual(self.call(200, "delete", ROWS, bucket="users", key="ann", to="b")[1]["deleted"], 2)
+
+    def test_commands(self):
+        command = {"command": ["HINCRBY", {"base64": "/w=="}, 2], "request_id": "first"}
+        for retry in ({}, {"sent_ago_ms": 1}):
+            self.assertEqual(self.call(200, "post", KEY, command | retry, key="stats")[1], {"answer": 2})
+        self.call(409, "post", KEY, {"command": ["SADD", "a"]}, key="stats", X_Eddy_Request_Id="second")
+
+    def test_batches(self):
+        def statuses(*operations):
+            batch = {"bucket": "users", "w": "all", "operations": list(operations)}
+            _, reply = self.call(200, "post", "/batch", batch, X_Eddy_Session="new")
+            return [result["status"] for result in reply["results"]]
+
+        put = {"op": "put", "key": "bob", "sort_base64": "/w==", "value_base64": "/w==", "if_none_match": "*", "ttl_ms": 600000,
+               "content_type": "image/png", "metadata": {"owner": "bob"}, "index": {"email": "bob@example.org"}}
+        self.assertEqual(statuses(put, {"op": "get", "key": "bob"}, {"op": "get", "key": "eve", "r": 9}), [204, 404, 400])
+        self.assertEqual(statuses(put, {"op": "delete", "key": "eve"}), [412, 204])
+        self.assertEqual(statuses({"op": "get", "key": "bob", "sort_base64": "/w=="}), [200])
+        self.call(400, "post", "/batch", {"bucket": "users", "operations": [put, put]})
+
     def test_tables(self):
         self.assertEqual(self.call(200, "get", TABLE, table="events", reverse=True, limit=5)[1]["Items"], [])
-        self.call(404, "get", TABLE, table="events", key="k/1")
+        self.call(404, "get", ITEM, table="events", sort="1")
 
     def test_transactions(self):
         transaction = {"bucket": "bank", "checks": [{"key": "ann", "exists": False}], "reads": [{"key": "ann"}, {"key_base64": "/w=="}],
                        "writes": [{"key": "ann", "value": "1", "ttl_ms": 600000}, {"key": "bob", "command": ["INCR"]},
-                                  {"key_base64": "/w==", "value_base64": "/w=="}, {"key": "old", "delete": True}]}
+                                  {"key_base64": "/w==", "value_base64": "/w=="}, {"key": "old", "delete": True},
+                                  {"key": "ann", "sort": "1", "command": ["INCR"]}]}
         self.call(200, "post", "/txn", transaction)
         self.call(412, "post", "/txn", transaction)
         self.call(200, "post", "/txn", {"bucket": "bank", "reads": transaction["reads"]})
@@ -178,7 +217,7 @@ class OpenApiTest(unittest.TestCase):
         for value in "12":
             self.call(204, "put", KEY, value)
         for path, item in DOCUMENT["paths"].items():
-            if "{" in path or path == "/txn":
+            if "{" in path or path in ("/txn", "/batch"):
                 continue
             name, (method,) = path.removeprefix(ADMIN), item
             operation = item[method]
