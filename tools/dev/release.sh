@@ -40,9 +40,14 @@ bundle_manual() {
     sed 's|](\.\./\.\./\.\./|](|' tools/packaging/archive/README.md
     sed -n '/^## Write, read/,$p' README.md | sed '/^## Look inside/,/^## APIs/{/^## APIs/!d}'
   } >"$1/README.md"
-  git ls-files -z client/python client/javascript | xargs -0 cp --parents -t "$1"
+  git ls-files -z client/{python,javascript,go,java} | xargs -0 cp --parents -t "$1"
   tools/packaging/manual.sh "$1"
   find "$1"/docs/{start,concepts,develop} -name '*.md' -exec sed -i -E 's#\./dev (up|down|link)\b#./cluster \1#g' {} +
+}
+
+# pack NAME: prints an archive of that folder of `work`, which does not depend on who made it, or when.
+pack() {
+  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" -c "$1" | gzip -n
 }
 
 release_archive() {
@@ -56,8 +61,7 @@ release_archive() {
   bundle_manual "$tree"
   cp tools/dev/cluster.sh "$tree/libexec/"
   cp tools/packaging/{eddy.toml,eddyd.service,eddy-backup.service} docker/{alerts.yml,grafana.json} "$tree/share/"
-  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
-    gzip -n >"$made/$name.tar.gz"
+  pack "$name" >"$made/$name.tar.gz"
 }
 
 release_deb() {
@@ -78,11 +82,14 @@ release_image() {
 }
 
 release_clients() {
-  install python3-pip python3-setuptools python3-wheel
+  install python3-pip python3-setuptools python3-wheel default-jdk-headless libgoogle-gson-java
   command -v npm >/dev/null || install npm
   cp -r client/python "$work/" # setuptools builds beside its sources
   /usr/bin/python3 -m pip wheel --quiet --no-index --no-deps --no-build-isolation --wheel-dir "$made" "$work/python"
   npm pack --loglevel=error --offline --cache "$work/npm" --pack-destination "$made" ./client/javascript >/dev/null
+  client/java/package "$made/eddy-client.jar"
+  cp -r client/go "$work/eddy-client-go"
+  pack eddy-client-go >"$made/eddy-client-go-$version.tar.gz"
 }
 
 # Refuses to compile a tree that its commit or its tag would misdescribe.
