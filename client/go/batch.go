@@ -173,7 +173,8 @@ func (b *batch) take(reply *response) (worst *Error) {
 	var shown struct{ Results []shownKey }
 	frames, failure := decode(reply, &shown)
 	if failure != nil || len(shown.Results) != len(b.pending) {
-		return ErrUnknownOutcome.because(fmt.Errorf("%d results for %d operations", len(shown.Results), len(b.pending)), "the reply cannot be read")
+		cause := fmt.Errorf("%d results for %d operations", len(shown.Results), len(b.pending))
+		return ErrUnknownOutcome.because(cause, "the reply cannot be read")
 	}
 	if token := reply.header.Get("X-Eddy-Session"); token != "" {
 		b.session = token

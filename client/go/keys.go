@@ -62,7 +62,8 @@ func (k *Keys) Update(ctx context.Context, bucket, key string, merge func(Entry)
 			return Written{}, readErr
 		}
 		if entry.Type != "string" {
-			return Written{}, ErrInvalidArgument.with("nothing written: the key is a %s, which Update would turn into a string; use Command", entry.Type)
+			return Written{}, ErrInvalidArgument.with(
+				"nothing written: the key is a %s, which Update would turn into a string; use Command", entry.Type)
 		}
 		value, mergeErr := merge(entry)
 		var written Written

@@ -70,7 +70,8 @@ func newNodes(config Config) (*nodes, error) {
 			text = "eddy://" + text
 		}
 		base, err := url.Parse(text)
-		if err != nil || base.Hostname() == "" || base.User != nil || (base.Scheme != "eddy" && base.Scheme != "http" && base.Scheme != "https") {
+		if err != nil || base.Hostname() == "" || base.User != nil ||
+			(base.Scheme != "eddy" && base.Scheme != "http" && base.Scheme != "https") {
 			return nil, ErrInvalidArgument.with("%q is not an address: give HOST, HOST:PORT or a URL without a login", given)
 		}
 		if base.Scheme == "http" && config.TLS != nil {

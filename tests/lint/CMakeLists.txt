@@ -7,7 +7,7 @@ eddy_python_test(lint_rules_fire SCRIPT rules_fire_test.py)
 set_property(TEST lint_include_table lint_source_rules lint_format lint_doc_links lint_rules_fire APPEND PROPERTY LABELS lint)
 
 # The linters of each language, on the files that are not in exempt_files.txt.
-foreach(linter clang_tidy flake8 mypy shellcheck eslint)
+foreach(linter clang_tidy flake8 mypy shellcheck eslint gofmt go_vet staticcheck checkstyle javac)
   eddy_python_test(lint_new_${linter} SCRIPT linters_test.py ARGS ${CMAKE_BINARY_DIR} ${linter} TIMEOUT 1800)
   set_property(TEST lint_new_${linter} APPEND PROPERTY LABELS lint)
 endforeach()

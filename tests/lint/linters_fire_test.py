@@ -64,10 +64,11 @@ class Linters(unittest.TestCase):
                 (root / path).write_text(text, encoding="utf-8")
             return "\n".join(linters_test.LINTERS[linter](root, root / "build"))
 
-    def fires(self, linter, path, good, bad, message):
-        self.assertEqual(self.findings(linter, {path: good}), "")
-        self.assertRegex(self.findings(linter, {path: bad}), f"(?m){path}:.*{message}")
-        self.assertEqual(self.findings(linter, {path: bad}, exempt=[path]), "")
+    def fires(self, linter, path, good, bad, message, beside=None):
+        beside = beside or {}
+        self.assertEqual(self.findings(linter, {path: good, **beside}), "")
+        self.assertRegex(self.findings(linter, {path: bad, **beside}), f"(?m){path}:.*{message}")
+        self.assertEqual(self.findings(linter, {path: bad, **beside}, exempt=[path]), "")
 
     def test_clang_tidy_checks_a_source(self):
         self.fires("clang_tidy", "tests/a_test.cc", "int Answer() { return ANSWER; }\n", "int* Nothing() { return 0; }\n",
@@ -145,6 +146,24 @@ class Linters(unittest.TestCase):
     def test_eslint_lets_the_scripts_of_the_web_console_share_their_globals(self):
         self.fires("eslint", "server/api/http/page/a.js", "function show() { return other(); }\n", "function show() { let unused; }\n",
                    "no-unused-vars")
+
+    def fires_in_go(self, linter, good, bad, message):
+        self.fires(linter, "a/a.go", f"package a\n\n{good}\n", f"package a\n\n{bad}\n", message, {"a/go.mod": "module a\n\ngo 1.19\n"})
+
+    def test_gofmt(self):
+        self.fires_in_go("gofmt", "const One = 1", "const One=1", "gofmt -w")
+
+    def test_go_vet(self):
+        self.fires_in_go("go_vet", "func Clear(n *int) { *n = 0 }", "func Clear(n int) { n = n }", "self-assignment")
+
+    def test_staticcheck(self):
+        self.fires_in_go("staticcheck", "func Used() {}", "func unused() {}", "U1000")
+
+    def test_checkstyle(self):
+        self.fires("checkstyle", "a/A.java", "record A(int one) {}\n", "import java.util.List;\n\nclass A {}\n", "UnusedImports")
+
+    def test_javac(self):
+        self.fires("javac", "a/A.java", "class A { java.util.List<A> all; }\n", "class A { java.util.List all; }\n", "rawtypes")
 
 
 class Exemption(unittest.TestCase):

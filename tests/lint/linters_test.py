@@ -19,6 +19,8 @@ from new_files import new_files
 
 # Debian's ESLint needs this to find its modules when Node.js is not Debian's.
 DEBIAN_NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
+# Debian's staticcheck understands only Debian's Go, whatever else is installed.
+DEBIAN_GO = {"PATH": f"/usr/bin:{os.environ['PATH']}", "GOROOT": "", "GOPROXY": "off", "GOFLAGS": "-buildvcs=false"}
 
 # For these libraries and programs, clang-tidy spends more time on the headers that they share than on their own sources.
 # So it reads each batch at once, in this order. resp_test is left out because server_test has another class FakeFront.
@@ -130,7 +132,9 @@ def mypy(root, _build):
         # mypy calls every script without a suffix __main__.
         folders[Path(path).parent if path.endswith(".py") else path].append(path)
     with tempfile.TemporaryDirectory() as cache:
-        return [text for paths in folders.values() for text in complaints(root, ["/usr/bin/mypy", f"--cache-dir={cache}"], paths)]
+        command = ["/usr/bin/mypy", f"--cache-dir={cache}"]
+        # Examples and benchmarks import the Python client.
+        return [text for paths in folders.values() for text in complaints(root, command, paths, MYPYPATH="client/python")]
 
 
 def shellcheck(root, _build):
@@ -142,7 +146,39 @@ def eslint(root, _build):
                       NODE_PATH=DEBIAN_NODE_PATH)
 
 
-LINTERS = {linter.__name__: linter for linter in (clang_tidy, flake8, mypy, shellcheck, eslint)}
+def gofmt(root, _build):
+    # Its exit status is 0 also for a file that it would change.
+    script = 'set -o pipefail; gofmt -l "$@" | awk \'{ print $0 ": run gofmt -w on it" } END { exit NR > 0 }\''
+    return complaints(root, ["bash", "-c", script, "gofmt"], new_files(root, "go"), **DEBIAN_GO)
+
+
+def in_go_packages(root, command):
+    """The command runs in each package's folder, because the packages belong to several modules."""
+    folders = sorted({Path(path).parent for path in new_files(root, "go")})
+    return [re.sub(r"(?m)^(\./)?(?=\w+\.go:)", f"{folder}/", text)
+            for folder in folders for text in complaints(root / folder, command, ["."], **DEBIAN_GO)]
+
+
+def go_vet(root, _build):
+    return in_go_packages(root, ["/usr/bin/go", "vet"])
+
+
+def staticcheck(root, _build):
+    return in_go_packages(root, ["/usr/bin/go-staticcheck"])
+
+
+def checkstyle(root, _build):
+    return complaints(root, ["/usr/bin/checkstyle", "-c", str(Path(__file__).with_name("checkstyle.xml"))], new_files(root, "java"))
+
+
+def javac(root, _build):
+    with tempfile.TemporaryDirectory() as classes:
+        return complaints(root, ["javac", "--release", "17", "-encoding", "UTF-8", "-Xlint:all", "-Xdoclint:all,-missing", "-Werror",
+                                 "-cp", "/usr/share/java/gson.jar", "-d", classes], new_files(root, "java"))
+
+
+LINTERS = {linter.__name__: linter
+           for linter in (clang_tidy, flake8, mypy, shellcheck, eslint, gofmt, go_vet, staticcheck, checkstyle, javac)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[2] not in LINTERS:

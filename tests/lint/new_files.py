@@ -12,7 +12,8 @@ import tree
 
 EXEMPT_LIST = "tests/lint/exempt_files.txt"
 
-SUFFIXES = {".h": "c++", ".cc": "c++", ".py": "python", ".sh": "shell", ".js": "javascript", ".mjs": "javascript", ".cjs": "javascript"}
+SUFFIXES = {".h": "c++", ".cc": "c++", ".py": "python", ".sh": "shell", ".js": "javascript", ".mjs": "javascript", ".cjs": "javascript",
+            ".go": "go", ".java": "java"}
 INTERPRETERS = {"python3": "python", "sh": "shell", "bash": "shell", "dash": "shell", "node": "javascript"}
 SHEBANG = re.compile(rb"#! *\S*/(?:env +)?(\w+)")
 

@@ -9,6 +9,8 @@ COPIES = {
     "client/python/pyproject.toml": r'(?m)^version = "(.*)"',
     "client/python/eddy_client/__init__.py": r'__version__ = "(.*)"',
     "client/javascript/package.json": r'"version": "(.*)"',
+    "client/java/pom.xml": r"<version>(.*)</version>",
+    "client/java/README.md": r"eddy:eddy-client:([\d.]+)",
     "package.json": r'"version": "(.*)"',
     "CHANGELOG.md": r"(?m)^## (\d\S*)",
 }

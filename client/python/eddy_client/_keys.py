@@ -151,15 +151,16 @@ class AsyncKeys:
                        w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that writes keys."""
         known, shared = contexts or {}, _given(op="put", ttl=ttl, w=w, pw=pw, sloppy=sloppy)
-        return await self.batch(bucket, [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()],
-                                concurrency=concurrency)
+        puts = [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()]
+        return await self.batch(bucket, puts, concurrency=concurrency)
 
     async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
                           concurrency: int = CONCURRENCY,
                           w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that deletes keys."""
         known, shared = contexts or {}, _given(op="delete", w=w, pw=pw, sloppy=sloppy)
-        return await self.batch(bucket, [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)], concurrency=concurrency)
+        deletes = [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)]
+        return await self.batch(bucket, deletes, concurrency=concurrency)
 
     async def _read(self, path: str, headers: dict[str, str], r: Quorum | None, pr: Quorum | None,
                     sloppy: bool | None) -> tuple[Entry, bool]:

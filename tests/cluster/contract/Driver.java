@@ -72,7 +72,8 @@ final class Driver {
         case "expires_at_ms" -> options.add(Option.expiresAt(Instant.ofEpochMilli(value.getAsLong())));
         case "content_type" -> options.add(Option.contentType(value.getAsString()));
         case "metadata" -> options.add(Option.metadata(Map.of("owner", text(value.getAsJsonObject(), "owner"))));
-        case "index" -> value.getAsJsonObject().asMap().forEach((index, terms) -> options.add(Option.terms(index, GSON.fromJson(terms, String[].class))));
+        case "index" -> value.getAsJsonObject().asMap()
+            .forEach((index, terms) -> options.add(Option.terms(index, GSON.fromJson(terms, String[].class))));
         case "r" -> options.add(Option.r(value.getAsInt()));
         case "w" -> options.add(Option.w(value.getAsInt()));
         case "prefix" -> options.add(Option.prefix(bytes(call, name)));
@@ -92,12 +93,14 @@ final class Driver {
   }
 
   private static Map<String, Object> shown(EddyException error) {
-    return map("error", error.code(), "text", error.getMessage(), "version", error instanceof EddyException.Conflict conflict ? conflict.version() : null);
+    return map("error", error.code(), "text", error.getMessage(),
+        "version", error instanceof EddyException.Conflict conflict ? conflict.version() : null);
   }
 
   private static Map<String, Object> shown(Entry entry) {
     return map("values", entry.values().stream().map(value -> new String(value, ISO_8859_1)).toList(), "context", entry.context(),
-        "version", entry.version(), "type", entry.type(), "key", entry.key().nameBytes(), "sort", entry.key().sortBytes(), "term", entry.term(),
+        "version", entry.version(), "type", entry.type(),
+        "key", entry.key().nameBytes(), "sort", entry.key().sortBytes(), "term", entry.term(),
         "siblings", entry.siblings().stream().map(each -> map("content_type", each.contentType(), "metadata", each.metadata(),
             "index", each.terms(), "expires_at_ms", each.expiresAt() == null ? null : each.expiresAt().toEpochMilli())).toList());
   }
@@ -134,7 +137,8 @@ final class Driver {
       case "put" -> shown(keys.put(key(bucket, call), bytes(call, "value"), options));
       case "delete" -> shown(keys.delete(key(bucket, call), options));
       case "update" -> shown(keys.update(key(bucket, call), entry -> merge(call, entry), options));
-      case "batch" -> map("results", keys.batch(call.getAsJsonArray("operations").asList().stream().map(each -> operation(bucket, each.getAsJsonObject()))
+      case "batch" -> map("results", keys.batch(call.getAsJsonArray("operations").asList().stream()
+          .map(each -> operation(bucket, each.getAsJsonObject()))
           .toList()).stream().map(result -> result.error() == null ? shown(result.entry()) : shown(result.error())).toList());
       case "rows" -> shown(client.rows(key(bucket, call), options));
       case "find" -> shown(client.find(bucket, text(call, "name"), options));

@@ -24,7 +24,7 @@ def shown(result):
         return {"context": result, "version": result.version if result is not None else None}
     return {"values": text(result.values), "context": result.context, "version": result.version, "type": result.type,
             **{name: text(getattr(result, name, None)) for name in ("key", "sort", "term")},
-            "siblings": [{"content_type": each.content_type, "metadata": each.metadata, "index": each.index, "expires_at_ms": each.expires_at_ms}
+            "siblings": [{name: getattr(each, name) for name in ("content_type", "metadata", "index", "expires_at_ms")}
                          for each in result.siblings]}
 
 

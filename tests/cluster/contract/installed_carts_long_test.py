@@ -23,8 +23,8 @@ class InstalledCartsTest(unittest.TestCase):
         self.repository = self.folder / "eddy"
         shutil.copytree(ROOT / "client", self.repository / "client", ignore=shutil.ignore_patterns("build", "*.egg-info"))
         shutil.copy(ROOT / "package.json", self.repository)
-        for words in (["init", "-b", "main"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "Test"]):
-            run("git", *words, cwd=self.repository)
+        for words in (["init", "-b", "main"], ["add", "."], ["commit", "-m", "Test"]):
+            run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words, cwd=self.repository)
         self.cluster = self.enterContext(harness.Cluster(flags=("--enable-fault-injection",)))
 
     def go_program(self, name, source):
@@ -75,7 +75,7 @@ class InstalledCartsTest(unittest.TestCase):
             ctl(self.cluster.nodes[0], "bucket", "create", f"{language}-users", "indexes=email")
             self.cluster.wait_for_settings()
             source = manual_pages.with_addresses(manual_pages.program(f"client/{language}/README.md", language), self.cluster.nodes)
-            source = source.replace('("users"', f'("{language}-users"').replace(', "users"', f', "{language}-users"').replace("ann", language)
+            source = source.replace('"users"', f'"{language}-users"').replace("ann", language)
             (self.folder / "Tour.java").write_text(source)
             command = self.go_program("tour", source) if language == "go" else [*self.install_java(), self.folder / "Tour.java"]
             promised = "".join(line.partition(" // ")[2] + "\n" for line in source.splitlines() if "rintln(" in line and " // " in line)

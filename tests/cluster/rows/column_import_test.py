@@ -11,13 +11,15 @@ import rows_support  # noqa: F401
 from eddy_client import Client
 
 COLUMNS = ("--key-columns", "user", "--sort-columns", "sent:time,id:int")
-DUMP = 'user,sent,id,text\nann,2027-01-05 09:00:00.000+0000,10,"a, \\"b\\"\nc"\nann,2027-01-05 09:00:00.000+0000,9,ü\\\\\nann,2027-01-05 08:00:00.000+0000,-1,\n'
+DUMP = ('user,sent,id,text\nann,2027-01-05 09:00:00.000+0000,10,"a, \\"b\\"\nc"\n'
+        'ann,2027-01-05 09:00:00.000+0000,9,ü\\\\\nann,2027-01-05 08:00:00.000+0000,-1,\n')
 ROWS = [("2027-01-05T08:00:00.000Z\t-9223372036854775807", {}), ("2027-01-05T09:00:00.000Z\t00000000000000000009", {"text": "ü\\"}),
         ("2027-01-05T09:00:00.000Z\t00000000000000000010", {"text": 'a, "b"\nc'})]
 SPREADSHEET = ('Inbox, "January\r\n\r\nUser; SENT ;Id;Text\r\nann;2027-01-05T10:00+01:00;10;"a, ""b""\nc"\r\n;;;\r\n\r\n'
                'ann;2027/1/5 9:00;9;ü\\\r\nann;1799136000000;-1;\r\n')
 OBJECTS = [{"user": "ann", "Sent": "2027-01-05 09:00:00.000Z", "id": 10, "text": 'a, "b"\nc'},
-           {"user": "ann", "sent": "2027-01-05 09:00Z", "id": 9, "text": "ü\\"}, {"user": "ann", "sent": "2027-01-05 08:00", "id": -1, "text": None}]
+           {"user": "ann", "sent": "2027-01-05 09:00Z", "id": 9, "text": "ü\\"},
+           {"user": "ann", "sent": "2027-01-05 08:00", "id": -1, "text": None}]
 BUCKETS = (f"bucket{number}" for number in itertools.count())
 
 
@@ -46,7 +48,8 @@ class ColumnImportTest(unittest.TestCase):
     def test_an_error_names_the_cause(self):
         for cause, content, *options in (("WITH HEADER=true", DUMP.partition("\n")[2], *COLUMNS), ("needs --key-columns", DUMP),
                                          ("line 2: the column sent is '05.01.2027", DUMP.replace("2027-01-05", "05.01.2027"), *COLUMNS),
-                                         ("line 6: it has 2 fields", DUMP + "ann,x\n", *COLUMNS), ("never closed", DUMP + 'ann,"x\n', *COLUMNS),
+                                         ("line 6: it has 2 fields", DUMP + "ann,x\n", *COLUMNS),
+                                         ("never closed", DUMP + 'ann,"x\n', *COLUMNS),
                                          ("an earlier row has the same key", DUMP, "--key-columns", "user"),
                                          ("the types are", DUMP, "--key-columns", "user", "--sort-columns", "id:number")):
             with self.subTest(cause):

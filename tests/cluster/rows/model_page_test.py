@@ -19,11 +19,13 @@ class ModelPageTest(unittest.TestCase):
                 setup = manual_pages.with_addresses(manual_pages.program(page, "sh"), cluster.nodes)
                 subprocess.run(["bash", "-e", "-c", setup], env=environment, check=True, capture_output=True)
                 cluster.wait_for_settings()
-                for command, shown in manual_pages.commands(manual_pages.with_addresses(manual_pages.program(page, "console"), cluster.nodes)):
+                console = manual_pages.with_addresses(manual_pages.program(page, "console"), cluster.nodes)
+                for command, shown in manual_pages.commands(console):
                     said = subprocess.run(command, shell=True, env=environment, capture_output=True, text=True).stdout
                     self.assertRegex(" ".join(said.split()), f"^{shown}$", command)
                 program = manual_pages.with_addresses(manual_pages.program(page, "python"), cluster.nodes)
-                self.assertEqual(subprocess.check_output([sys.executable, "-c", program], env=environment, text=True), manual_pages.promised(program))
+                self.assertEqual(subprocess.check_output([sys.executable, "-c", program], env=environment, text=True),
+                                 manual_pages.promised(program))
 
 
 if __name__ == "__main__":

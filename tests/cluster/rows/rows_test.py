@@ -55,7 +55,8 @@ class RowTest(unittest.TestCase):
         twice = {"bucket": "b", "operations": [{"op": "get", "key": "k"}] * 2}
         many = {"bucket": "b", "operations": [{"op": "get", "key": str(number)} for number in range(1001)]}
         for status, *request in ((400, "POST", "/batch", twice), (413, "POST", "/batch", many), (400, "DELETE", "/rows/b/k?prefix="),
-                                 (400, "GET", "/rows/b/k?limit=0"), (400, "GET", "/index/b/none?term=x"), (400, "PUT", "/kv/redis/k?sort=1"),
+                                 (400, "GET", "/rows/b/k?limit=0"), (400, "GET", "/index/b/none?term=x"),
+                                 (400, "PUT", "/kv/redis/k?sort=1"),
                                  (400, "PUT", "/kv/b/k?index=none:x"), (413, "PUT", "/kv/b/k?sort=" + "x" * 1025),
                                  (400, "POST", "/kv/b/k?sort=1", {"command": ["SADD", "x"]})):
             self.assertEqual(http(n1, *request)[0], status, request[:2])

@@ -57,11 +57,14 @@ func convert[T any](given any) (converted T) {
 func (o object) options() (options []eddy.Option) {
 	for name, option := range map[string]eddy.Option{
 		"sort": eddy.Sort(o.bytes("sort")), "context": eddy.Replacing(o.text("context")), "if_version": eddy.IfVersion(o.text("if_version")),
-		"if_absent": eddy.IfAbsent(), "ttl_ms": eddy.TTL(o.ms("ttl_ms")), "expires_at_ms": eddy.ExpiresAt(time.UnixMilli(int64(o.number("expires_at_ms")))),
-		"content_type": eddy.ContentType(o.text("content_type")), "metadata": eddy.Metadata(convert[map[string]string](o["metadata"])),
+		"if_absent": eddy.IfAbsent(), "ttl_ms": eddy.TTL(o.ms("ttl_ms")),
+		"expires_at_ms": eddy.ExpiresAt(time.UnixMilli(int64(o.number("expires_at_ms")))),
+		"content_type":  eddy.ContentType(o.text("content_type")), "metadata": eddy.Metadata(convert[map[string]string](o["metadata"])),
 		"r": eddy.R(eddy.Quorum(o.number("r"))), "w": eddy.W(eddy.Quorum(o.number("w"))), "prefix": eddy.Prefix(o.bytes("prefix")),
-		"from": eddy.From(o.bytes("from")), "to": eddy.To(o.bytes("to")), "after": eddy.After(o.bytes("after")), "term": eddy.Term(o.text("term")),
-		"reverse": eddy.Reverse(), "limit": eddy.Limit(o.number("limit")), "all": eddy.AllRows(), "since": eddy.Since(o.text("since")), "rows": eddy.WithRows(),
+		"from": eddy.From(o.bytes("from")), "to": eddy.To(o.bytes("to")), "after": eddy.After(o.bytes("after")),
+		"term":    eddy.Term(o.text("term")),
+		"reverse": eddy.Reverse(), "limit": eddy.Limit(o.number("limit")), "all": eddy.AllRows(),
+		"since": eddy.Since(o.text("since")), "rows": eddy.WithRows(),
 	} {
 		if o[name] != nil {
 			options = append(options, option)

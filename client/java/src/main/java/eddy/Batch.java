@@ -88,7 +88,8 @@ final class Batch implements Cluster.Conversation {
     frames.add(Json.utf8("{\"operations\":" + listed + "}"));
     ByteBuffer body = ByteBuffer.allocate(frames.stream().mapToInt(frame -> Integer.BYTES + frame.length).sum());
     frames.forEach(frame -> body.putInt(frame.length).put(frame));
-    Map<String, String> headers = session == null ? Map.of("Content-Type", Response.FRAMES) : Map.of("Content-Type", Response.FRAMES, "X-Eddy-Session", session);
+    Map<String, String> headers = session == null ? Map.of("Content-Type", Response.FRAMES)
+        : Map.of("Content-Type", Response.FRAMES, "X-Eddy-Session", session);
     return new Request("POST", "/batch", headers, body.array(), writes, once, null);
   }
 

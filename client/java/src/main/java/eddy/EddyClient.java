@@ -202,7 +202,8 @@ public final class EddyClient extends Keys implements AutoCloseable {
     JsonObject document = new JsonObject();
     document.add("command", Json.words(command, arguments));
     Option[] options = Option.with(Option.among(arguments), Option.onlyKey(key), new Option("sort", key.sortBytes()));
-    return Json.answer(cluster.send(Request.post(Option.target("/kv/" + Option.quote(key.bucket()) + "/", options), document, true)).document().get("answer"));
+    String target = Option.target("/kv/" + Option.quote(key.bucket()) + "/", options);
+    return Json.answer(cluster.send(Request.post(target, document, true)).document().get("answer"));
   }
 
   /**

@@ -6,7 +6,8 @@ import java.util.Set;
 /** An operation failed, and the message says what to do. Nothing was written, unless it is an {@link UnknownOutcome}. */
 public class EddyException extends RuntimeException {
   private static final long serialVersionUID = 1L;
-  private static final Set<String> WORTH_RETRYING = Set.of("unavailable", "busy", "timeout", "corruption", "io", "http-503", "unknown-outcome");
+  private static final Set<String> WORTH_RETRYING =
+      Set.of("unavailable", "busy", "timeout", "corruption", "io", "http-503", "unknown-outcome");
 
   private final String code;
   boolean noPrimary;

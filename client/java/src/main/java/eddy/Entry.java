@@ -73,7 +73,8 @@ public record Entry(Key key, List<Sibling> siblings, String context, String vers
         type = Json.text(each, "type");
         siblings.add(Sibling.of(each, Json.utf8(each.get("value").toString())));
       } else {
-        siblings.add(Sibling.of(each, each.has("value_frame") ? frames.get(each.get("value_frame").getAsInt()) : Json.bytes(each, "value")));
+        byte[] value = each.has("value_frame") ? frames.get(each.get("value_frame").getAsInt()) : Json.bytes(each, "value");
+        siblings.add(Sibling.of(each, value));
       }
     }
     siblings.sort(Comparator.comparing(Sibling::writtenAt));

@@ -63,7 +63,8 @@ final class Host {
 
   /** A response that is not a node's counts as a broken connection, because it says nothing about a key or a write. */
   Response exchange(Request request, Map<String, String> more, Duration silence, Duration whole) throws IOException, InterruptedException {
-    HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(base + request.target())).timeout(silence).header("Accept", Response.FRAMES)
+    HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(base + request.target())).timeout(silence)
+        .header("Accept", Response.FRAMES)
         .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(request.body()));
     try {
       request.headers().forEach(sent::header);

@@ -111,11 +111,13 @@ public abstract class Keys {
       Backoff backoff = new Backoff(cluster.timeout);
       backoff.next();
       while (true) {
-        Batch read = new Batch(List.of(Operation.get(key, Option.with(Option.only(options, "r", "pr", "w", "sloppy"), new Option("for_update", true)))));
+        Option[] forUpdate = Option.with(Option.only(options, "r", "pr", "w", "sloppy"), new Option("for_update", true));
+        Batch read = new Batch(List.of(Operation.get(key, forUpdate)));
         run(read);
         Entry entry = entryOf(read.items.get(0));
         if (!entry.type().equals("string")) {
-          throw EddyException.invalid("nothing written: the key is a " + entry.type() + ", which update would turn into a string; use command");
+          throw EddyException.invalid(
+              "nothing written: the key is a " + entry.type() + ", which update would turn into a string; use command");
         }
         byte[] value = merge.apply(entry);
         try {
@@ -147,7 +149,8 @@ public abstract class Keys {
   }
 
   private static Option[] keptOf(Entry entry, byte[] value, boolean keepsExpiry) {
-    List<Option> kept = new ArrayList<>(List.of(Option.replacing(entry.context()), Option.expiresAt(keepsExpiry ? entry.expiresAt() : null)));
+    List<Option> kept =
+        new ArrayList<>(List.of(Option.replacing(entry.context()), Option.expiresAt(keepsExpiry ? entry.expiresAt() : null)));
     Map<String, List<String>> terms = new HashMap<>();
     Sibling equal = entry.lastWith(value);
     for (Sibling sibling : equal == null ? entry.siblings() : List.of(equal)) {

@@ -65,7 +65,8 @@ final class Nodes {
 
   /** The certificate must have `serverName`, also where the URI has one of its addresses. */
   private HttpClient newHttpClient(SSLContext tls, String serverName) {
-    HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).connectTimeout(silence);
+    HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY)
+        .connectTimeout(silence);
     if (tls != null) {
       builder.sslContext(tls);
     }
@@ -97,7 +98,8 @@ final class Nodes {
       for (InetAddress address : addresses) {
         String ip = address.getHostAddress();
         String name = addresses.length == 1 ? node.name() : ip.contains(":") ? "[" + ip + "]" : ip;
-        found.add(known.computeIfAbsent(node.scheme() + "://" + name + ":" + node.port() + node.prefix(), base -> new Host(node.http(), base)));
+        String url = node.scheme() + "://" + name + ":" + node.port() + node.prefix();
+        found.add(known.computeIfAbsent(url, base -> new Host(node.http(), base)));
       }
     } catch (UnknownHostException error) {
       return hosts.getOrDefault(node, List.of());

@@ -198,7 +198,8 @@ public final class Option {
 
   /** The path with the options as its query. A key stands there too, because proxies change paths such as "a//b". */
   static String target(String path, Option... options) {
-    return path + byName(options).entrySet().stream().map(pair -> pair.getKey() + "=" + quote(pair.getValue())).collect(Collectors.joining("&", "?", ""));
+    return path + byName(options).entrySet().stream().map(pair -> pair.getKey() + "=" + quote(pair.getValue()))
+        .collect(Collectors.joining("&", "?", ""));
   }
 
   static String quote(Object value) {

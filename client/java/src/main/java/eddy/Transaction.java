@@ -65,7 +65,8 @@ public final class Transaction {
   /** Runs a Redis command on one key at the commit, such as {@code command(key, "INCRBY", 3)}. */
   public void command(Key key, String command, Object... arguments) {
     // The node omits the answers of SET and DEL in upper case, which is how it runs puts and deletes.
-    writes.add(step(key, Option.with(Option.among(arguments), new Option("command", Json.words(command.toLowerCase(Locale.ROOT), arguments)))));
+    Option words = new Option("command", Json.words(command.toLowerCase(Locale.ROOT), arguments));
+    writes.add(step(key, Option.with(Option.among(arguments), words)));
     values.put(key, null);
   }
 
