@@ -1,4 +1,5 @@
-"""The Python and JavaScript clients against three nodes, directly and through a proxy that fails at chosen moments.
+"""What the Python and JavaScript clients promise beyond the contract of all four clients (tests/cluster/contract). They run against
+three nodes, directly and through a proxy that fails at chosen moments.
 
 Client and AsyncClient share all code except how they wait, so AsyncClient has only the cases in which that matters."""
 
@@ -13,13 +14,12 @@ import ssl
 import sys
 import threading
 import unittest
-import warnings
 
 import http_clients_support as support
 from http_clients_support import ROOT, run
 
 sys.path.insert(0, str(ROOT / "client/python"))
-from eddy_client import DELETE, AsyncClient, BatchError, Client, Conflict, EddyError, UnknownOutcome  # noqa: E402
+from eddy_client import DELETE, AsyncClient, BatchError, Client, Conflict, EddyError  # noqa: E402
 
 PATIENT = {"timeout": 60, "attempt_timeout": 30}
 LARGE = bytes(range(256)) * 5000  # more than an event or a socket buffer holds
@@ -60,27 +60,20 @@ class PythonTest(unittest.TestCase):
             call(*arguments, **options)
         return caught.exception
 
-    def test_siblings_contexts_and_conditions(self):
-        client = self.client
-        self.assertEqual(client.get("py", "cart").values, ())
-        for value in ("apples", b"\xff", b"\xff"):
-            client.put("py", "cart", value)
-        entry = client.get("py", "cart")
-        self.assertEqual(entry.values, (b"apples", b"\xff"))
+    def test_the_only_value_of_siblings_is_an_error(self):
+        for value in ("apples", "pears"):
+            self.client.put("py", "cart", value)
         with self.assertRaisesRegex(EddyError, "merge `values`"):
-            entry.value
-        context = client.put("py", "cart", "pears", context=entry.context)
-        self.assertEqual(client.get("py", "cart").value, b"pears")
-        client.delete("py", "cart", context=context)
-        self.assertIsNone(client.get("py", "cart").value)
+            self.client.get("py", "cart").value
 
-        key = "a b/\0é"
-        client.put("py", key, "1", if_absent=True)
-        version = client.get("py", key).version
-        client.put("py", key, "2", if_version=version, ttl=600)
-        conflict = pickle.loads(pickle.dumps(self.error_of(client.put, "py", key, "3", if_version=version)))
-        self.assertEqual((type(conflict), conflict.code, conflict.version), (Conflict, "conflict", client.get("py", key).version))
-        self.assertEqual(list(client.keys("py", "a b")), [key.encode()])
+    def test_an_error_can_be_pickled(self):
+        written = self.client.put("py", "pickled", "1", if_absent=True)
+        conflict = pickle.loads(pickle.dumps(self.error_of(self.client.put, "py", "pickled", "2", if_absent=True)))
+        self.assertEqual((type(conflict), conflict.code, conflict.version), (Conflict, "conflict", written.version))
+
+    def test_keys_iterates_over_a_listing(self):
+        self.client.put("py", "a b/\0é", "1")
+        self.assertEqual(list(self.client.keys("py", "a b")), ["a b/\0é".encode()])
 
     def test_bad_input_is_refused_at_once(self):
         self.assertIn("255", str(self.error_of(self.client.put, "b" * 256, "key", "value")))
@@ -105,7 +98,8 @@ class PythonTest(unittest.TestCase):
 
     def test_a_cluster_with_one_region_is_probed_once(self):
         with Client([proxy.address] * 3, **PATIENT) as client:
-            client.get_many("py", ["absent"] * 4)
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                list(pool.map(client.get, ["py"] * 4, ["absent"] * 4))
             client.get("py", "absent")
         self.assertEqual(proxy.requests, ["GET /metrics"] + ["GET /kv/py/absent"] * 5)
 
@@ -116,7 +110,8 @@ class PythonTest(unittest.TestCase):
 
     def test_a_session_passes_on_its_token_across_threads_failovers_and_clients(self):
         session = self.proxied.session()
-        session.put_many("py", {f"session{k}": "1" for k in range(4)}, w=1)
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda k: session.put("py", f"session{k}", "1", w=1), range(4)))
         self.assertEqual(len({request.split()[2] for request in proxy.requests}), 4)
         plan("GET:drop")
         self.assertEqual(self.proxied.session(session.token).get("py", "session0", r=1).value, b"1")
@@ -125,7 +120,7 @@ class PythonTest(unittest.TestCase):
     def test_update_starts_again_after_a_conflict(self):
         def interrupted(values):
             if not values:
-                self.client.update("bank", "py-first", lambda _: "100")
+                self.client.put("bank", "py-first", "100")
             return increment(values)
 
         self.assertRaises(Conflict, self.client.update, "bank", "py-first", interrupted, attempts=1)
@@ -154,49 +149,19 @@ class PythonTest(unittest.TestCase):
         self.assertIsNone(self.client.get("py", "expiries").expires_at_ms)
         self.assertRaises(ValueError, self.client.put, "py", "expiries", "c", ttl=1, expires_at_ms=1)
 
-    def test_a_merge_that_returns_nothing_is_warned_before_it_deletes(self):
-        self.client.put("py", "forgetful", "1")
-        with warnings.catch_warnings():
-            warnings.simplefilter("error", RuntimeWarning)
-            self.assertRaisesRegex(RuntimeWarning, "returned None", self.client.update, "py", "forgetful", lambda _: None)
-            self.assertEqual(self.client.get("py", "forgetful").value, b"1")
-            self.client.update("py", "forgetful", lambda _: DELETE)
-        self.assertIsNone(self.client.get("py", "forgetful").value)
-        self.client.put("py", "forgetful", "2")
-        self.assertWarns(RuntimeWarning, self.client.update, "py", "forgetful", lambda _: None)
-        self.assertIsNone(self.client.get("py", "forgetful").value)
-
     def test_an_address_may_be_a_url(self):
         for address, tls in ((f"http://{nodes[0]}:7480", None), (f"https://{nodes[0]}:7480/", trusting_the_cluster())):
             with Client(address, tls=tls, **PATIENT) as client:
                 self.assertEqual(client.get("py", "absent").values, ())
         with Client(f"https://{nodes[0]}:7480", **PATIENT) as client:
             self.assertIn("trust the cluster's CA", str(self.error_of(client.get, "py", "absent")))
-        for wrong in ("redis://{0}", "http://{0}/kv", "http://ann:secret@{0}", "http://{0},https://{0}"):
+        for wrong in ("redis://{0}", "http://{0}/?a=1", "http://ann:secret@{0}", "http://{0},https://{0}"):
             self.assertRaises(ValueError, Client, wrong.format(nodes[0]))
         self.assertRaises(ValueError, Client, f"http://{nodes[0]}", tls=True)
 
     def test_an_update_that_deletes_an_absent_key_spares_a_concurrent_write(self):
-        self.client.update("py", "spared", lambda _: self.client.put("py", "spared", "new") and None)
+        self.client.update("py", "spared", lambda _: self.client.put("py", "spared", "new") and DELETE)
         self.assertEqual(self.client.get("py", "spared").value, b"new")
-
-    def test_a_lost_response_applies_nothing_twice(self):
-        def add_one(transaction):
-            transaction.put("bank", "py-once", increment([transaction.get("bank", "py-once")]))
-
-        plan("PUT:drop")
-        self.proxied.update("bank", "py-once", increment)
-        plan("PUT:lose")
-        self.assertRaises(UnknownOutcome, self.proxied.update, "bank", "py-once", increment)
-        plan("POST:lose")
-        self.assertRaises(UnknownOutcome, self.proxied.transact, add_one)
-        plan("GET:lose", "POST:full")
-        self.proxied.transact(add_one)
-        plan("POST:lose")
-        self.assertEqual(self.proxied.transact(lambda transaction: transaction.get("bank", "py-once")), b"4")
-        plan("PUT:lose")
-        self.assertRaises(UnknownOutcome, self.proxied.put, "py", "once", "1", if_absent=True)
-        self.assertEqual(len(proxy.requests), 1)
 
     def test_a_hung_node_is_left_and_a_slow_conditional_write_is_awaited(self):
         with Client(proxy.address, timeout=60, attempt_timeout=proxy.SLOW_SECONDS - 0.1) as hasty:
@@ -204,19 +169,12 @@ class PythonTest(unittest.TestCase):
             hasty.put("py", "slow", "1", if_absent=True)
             self.assertEqual((hasty.get("py", "slow").value, proxy.plan), (b"1", []))
 
-    def test_a_write_that_reached_no_node_is_known_to_have_failed(self):
-        error = self.error_of(Client(cluster.host(201), timeout=0.2).put, "py", "key", "1", if_absent=True)
-        self.assertEqual(error.code, "unavailable")
-
-    def test_tls_and_logins(self):
+    def test_a_feed_uses_tls_and_the_login_and_a_wrong_ca_fails_at_once(self):
         with Client(nodes, user="ann", password="sécret", tls=trusting_the_cluster(), **PATIENT) as ann:
             with ann.changes("py", key="ann") as feed:
                 ann.put("py", "ann", LARGE)
                 self.assertEqual(next(feed).entry.value, LARGE)
-            self.assertEqual(self.error_of(ann.get, "py", "bob").code, "denied")
             self.assertEqual(self.error_of(ann.changes, "py").code, "denied")
-        with Client(nodes, user="ann", password="wrong", **PATIENT) as wrong:
-            self.assertEqual(self.error_of(wrong.get, "py", "ann").code, "denied")
         distrustful = Client(nodes, tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), timeout=3600)
         self.assertIn("trust the cluster's CA", str(self.error_of(distrustful.put, "py", "ann", "1")))
 
@@ -227,7 +185,7 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(error.code, "unavailable")
         self.assertIn("trust the cluster's CA", str(error))
 
-    def test_a_batch_keeps_its_order_and_reports_each_key(self):
+    def test_the_short_forms_of_a_batch_keep_their_order_and_report_each_key(self):
         values = {f"batch{k}": b"%d" % k for k in range(20)}
         contexts = dict(zip(values, self.client.put_many("py", values)))
         self.assertEqual([entry.value for entry in self.client.get_many("py", values)], list(values.values()))
@@ -237,7 +195,7 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(self.client.get_many("py", []), [])
         error = self.error_of(self.client.get_many, "py", ["batch0", "", "batch1"], concurrency=1)
         self.assertEqual((type(error), error.code), (BatchError, "invalid-argument"))
-        self.assertEqual((error.results[0].value, error.results[1].code, error.results[2].code), (b"replaced", error.code, "skipped"))
+        self.assertEqual((error.results[0].value, error.results[1].code, error.results[2].value), (b"replaced", error.code, None))
 
     def test_a_transaction_sees_its_writes_and_commits_all_or_nothing(self):
         transaction = self.client.transaction()
@@ -378,6 +336,7 @@ class JavaScriptTest(unittest.TestCase):
 
 class DocumentationTest(unittest.TestCase):
     def test_the_examples_print_what_they_promise(self):
+        support.create_bucket(cluster, "users", "indexes=email")
         for page, language, command in [("docs/develop/client-libraries.md", "python", [sys.executable]),
                                         ("client/python/README.md", "python", [sys.executable]),
                                         ("client/javascript/README.md", "js", ["node", "--input-type=module"])]:
@@ -385,6 +344,7 @@ class DocumentationTest(unittest.TestCase):
                 program, promised = support.example(page, language)
                 self.assertTrue(promised)
                 program = program.replace('"127.0.0.', f'"{cluster.network}.')
+                program = program.replace('"inbox"', f'"{language}-inbox"').replace('"stats"', f'"{language}-stats"')
                 environment = {**os.environ, "PYTHONPATH": str(ROOT / "client/python")}
                 self.assertEqual(run(*command, input=program, cwd=cluster.folder, env=environment), promised)
 
