@@ -4,6 +4,7 @@ import os
 import signal
 import tempfile
 import unittest
+from unittest import mock
 
 import http_clients_support as support
 import proxies
@@ -203,7 +204,37 @@ class FaultTest(unittest.TestCase):
             do("transfer", bucket="bank", key="balance", to=fault)
             proxy.plan = [f"WRITE:{fault}"]
             self.assertEqual(do("command", bucket="py", key=fault, words=["INCRBY", "5"]).answer, 5)
+            proxy.plan = [f"WRITE:{fault}"]
+            do("put", bucket="py", key=f"new-{fault}", value="1", if_absent=True)
             self.assertEqual((proxy.plan, read("balance", "bank"), read(fault, "bank"), read(fault)), ([], ["91"], ["10"], ["5"]))
+
+    def test_a_write_that_is_lost_on_its_way_is_sent_again(self):
+        do("put", bucket="bank", key="resent", value="100")
+        proxy.plan = ["WRITE:drop"]
+        do("update", bucket="bank", key="resent", merge="increment")
+        proxy.plan = ["WRITE:full"]
+        do("transfer", bucket="bank", key="resent", to="receiver")
+        self.assertEqual((proxy.plan, read("resent", "bank"), read("receiver", "bank")), ([], ["91"], ["10"]))
+        # In a plain bucket, a node cannot know whether another node has run the first attempt.
+        proxy.plan = ["WRITE:drop"]
+        error = error_of("command", bucket="py", key="resent", words=["INCRBY", "5"])
+        self.assertIn((error, read("resent")), [(None, ["5"]), ("unknown-outcome", [])])
+
+    def test_nothing_is_applied_twice_by_nodes_that_ignore_request_ids(self):
+        do("put", bucket="bank", key="old", value="100")
+        with mock.patch.object(proxy, "RequestHandlerClass", proxies.like_version_0_6(proxy.RequestHandlerClass)):
+            if os.environ["EDDY_CLIENT"] in ("go", "java"):
+                do("open", nodes=[proxy.address], timeout_ms=300)
+                self.assertEqual(error_of("put", bucket="bank", key="old", value="0"), "unavailable")
+                return
+            do("open", nodes=[proxy.address], **PATIENT)
+            for op, arguments in (("update", {"merge": "increment"}), ("transfer", {"to": "older"}),
+                                  ("put", {"key": "oldest", "value": "1", "if_absent": True})):
+                proxy.plan = ["WRITE:lose"]
+                self.assertEqual(error_of(op, **{"bucket": "bank", "key": "old", **arguments}), "unknown-outcome", op)
+            proxy.plan = ["READ:unrouted"]
+            results = do("batch", bucket="bank", operations=[{"op": "get", "key": key} for key in ("old", "older", "oldest")]).results
+        self.assertEqual([result.values for result in results], [["91"], ["10"], ["1"]])
 
     def test_a_proxys_404_is_no_missing_key(self):
         do("put", bucket="bank", key="routed", value="apples")

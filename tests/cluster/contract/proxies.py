@@ -1,10 +1,11 @@
-"""Runs nginx and HAProxy with the lines that docs/operate/proxies.md prints."""
+"""Runs nginx and HAProxy with the lines that docs/operate/proxies.md prints, and lets a proxy imitate an old node."""
 
 import contextlib
 import pathlib
 import re
 import socket
 import subprocess
+import uuid
 
 import harness
 from drivers import ROOT
@@ -40,3 +41,24 @@ def running(program, cluster, address, nodes):
             yield f"http://{address}:{PORT}/eddy"
         finally:
             process.kill()
+
+
+def like_version_0_6(forwarder):
+    """A handler for FaultyProxy that hides what such a node lacks: POST /batch, request ids, and the header that marks its replies."""
+    class Old(forwarder):
+        def do_POST(self):
+            self.path = self.path.replace("/batch", "/unknown")
+            self.forward()
+
+        def parse_request(self):
+            is_valid = super().parse_request()
+            del self.headers["Accept"]
+            if "X-Eddy-Request-Id" in self.headers:
+                self.headers.replace_header("X-Eddy-Request-Id", str(uuid.uuid4()))
+            return is_valid
+
+        def send_header(self, keyword, value):
+            if keyword not in ("X-Eddy-Reply", "X-Eddy-Request-Ids"):
+                super().send_header(keyword, value)
+
+    return Old
