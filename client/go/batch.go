@@ -76,7 +76,7 @@ func (k *Keys) run(ctx context.Context, talk *batch) *Error {
 	}
 	// Tokens often come back from a browser.
 	failure := ErrInvalidArgument.with("the session's token has a character that no token has: pass it unchanged")
-	if strings.IndexFunc(talk.session, func(letter rune) bool { return letter < ' ' || letter > '~' }) < 0 {
+	if !strings.ContainsFunc(talk.session, func(letter rune) bool { return letter < ' ' || letter > '~' }) {
 		failure = k.cluster.send(ctx, talk)
 	}
 	for _, place := range talk.pending {

@@ -1,18 +1,20 @@
 package eddy
 
 import (
+	"cmp"
 	"context"
-	cryptorand "crypto/rand"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptrace"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 )
 
 const (
@@ -48,9 +50,7 @@ func newCluster(config Config) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{config: config, nodes: nodes, slots: make(chan struct{}, config.Connections)}
-	_, err = cryptorand.Read(c.writeIDs.name[:])
-	return c, err
+	return &cluster{config: config, nodes: nodes, slots: make(chan struct{}, config.Connections), writeIDs: writeIDs{name: uuid.New()}}, nil
 }
 
 // conversation is a request whose later attempts may ask for less, as those of a batch do.
@@ -138,15 +138,13 @@ func (a *attempts) run(ctx context.Context) *Error {
 			}
 			if failure.noPrimary {
 				noPrimary = failure
-			} else if errors.As(failure, &x509.UnknownAuthorityError{}) {
+			} else if _, isDistrusted := errors.AsType[x509.UnknownAuthorityError](failure); isDistrusted {
 				distrust = failure
 			}
 		}
 		// Waiting would change neither of these, and a node that is down must not hide them.
-		for _, lasting := range []*Error{noPrimary, distrust} {
-			if lasting != nil {
-				return lasting
-			}
+		if lasting := cmp.Or(noPrimary, distrust); lasting != nil {
+			return lasting
 		}
 	}
 	if ctx.Err() != nil {
@@ -167,8 +165,8 @@ func (a *attempts) try(ctx context.Context, h *host) *Error {
 	if asked.once {
 		silence *= 3
 	}
-	if silence < patience && (len(asked.body) >= largeBytes || a.late >= hastyAttempts) {
-		silence = patience
+	if len(asked.body) >= largeBytes || a.late >= hastyAttempts {
+		silence = max(silence, patience)
 	}
 	var wasSent atomic.Bool
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { wasSent.Store(true) }})
@@ -215,15 +213,12 @@ func pause(ctx context.Context, round int, deadline time.Time) bool {
 	if round == 0 {
 		return ctx.Err() == nil
 	}
-	longest := backoffMax
-	if round < 7 {
-		longest = 5 * time.Millisecond << round
-	}
+	longest := min(5*time.Millisecond<<min(round, 7), backoffMax)
 	if time.Until(deadline) < longest {
 		return false
 	}
 	select {
-	case <-time.After(longest/10 + time.Duration(rand.Int63n(int64(longest*9/10)))):
+	case <-time.After(longest/10 + rand.N(longest*9/10)):
 		return true
 	case <-ctx.Done():
 		return false
@@ -232,7 +227,7 @@ func pause(ctx context.Context, round int, deadline time.Time) bool {
 
 // writeIDs numbers the writes of a client, so that nodes recognise one that is repeated.
 type writeIDs struct {
-	name  [12]byte
+	name  uuid.UUID
 	mutex sync.Mutex
 	last  uint64
 	open  []uint64 // ascending
@@ -246,16 +241,13 @@ func (w *writeIDs) text(number *uint64) string {
 		w.last++
 		*number, w.open = w.last, append(w.open, w.last)
 	}
-	return fmt.Sprintf("%x; seq=%d; done=%d", w.name, *number, w.open[0])
+	return fmt.Sprintf("%s; seq=%d; done=%d", w.name, *number, w.open[0])
 }
 
 func (w *writeIDs) end(number uint64) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	for place, open := range w.open {
-		if open == number {
-			w.open = append(w.open[:place], w.open[place+1:]...)
-			return
-		}
+	if place, isOpen := slices.BinarySearch(w.open, number); isOpen {
+		w.open = slices.Delete(w.open, place, place+1)
 	}
 }

@@ -2,9 +2,10 @@ package eddy
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
-	"sort"
+	"slices"
 	"time"
 )
 
@@ -118,7 +119,7 @@ type shownKey struct {
 // entry leaves the Value of a sibling nil if it was too large to be shown, and returns its dot.
 func (s *shownKey) entry(frames [][]byte) (entry Entry, leftOut map[int]string) {
 	entry = Entry{Context: s.Context, Version: s.Version, Type: "string", NoPrimary: s.NoPrimary, isBlind: s.Blind}
-	sort.SliceStable(s.Siblings, func(a, b int) bool { return s.Siblings[a].WrittenMs < s.Siblings[b].WrittenMs })
+	slices.SortStableFunc(s.Siblings, func(a, b shownSibling) int { return cmp.Compare(a.WrittenMs, b.WrittenMs) })
 	for place, shown := range s.Siblings {
 		sibling := Sibling{shown.ValueBase64, time.UnixMilli(shown.WrittenMs), time.Time{}, shown.ContentType, shown.Metadata, shown.Index}
 		var text string

@@ -154,17 +154,15 @@ func (t *turns) take(ctx context.Context, name any, patience time.Duration) (end
 	t.mutex.Unlock()
 	hasTurn := false
 	for isMoving := true; isMoving && !hasTurn && ctx.Err() == nil; {
-		timer := time.NewTimer(patience)
 		select {
 		case q.turn <- struct{}{}:
 			hasTurn = true
-		case <-timer.C:
+		case <-time.After(patience):
 			t.mutex.Lock()
 			isMoving = time.Since(q.movedAt) < patience
 			t.mutex.Unlock()
 		case <-ctx.Done():
 		}
-		timer.Stop()
 	}
 	return func() {
 		t.mutex.Lock()

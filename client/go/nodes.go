@@ -174,10 +174,8 @@ func (n *nodes) note(h *host, hasAnswered bool) {
 		h.failures, h.downUntil = 0, time.Time{}
 		return
 	}
-	pause := downMax
-	if h.failures++; h.failures < 6 {
-		pause = 500 * time.Millisecond << h.failures
-	}
+	h.failures++
+	pause := min(500*time.Millisecond<<min(h.failures, 6), downMax)
 	h.downUntil, h.isChecked = time.Now().Add(pause), false
 	h.transport.CloseIdleConnections()
 }

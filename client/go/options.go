@@ -2,7 +2,9 @@ package eddy
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -120,12 +122,8 @@ func membersOf(options []Option) members {
 	all := members{}
 	for _, option := range options {
 		if terms, ok := option.value.(map[string][]string); ok && all[option.name] != nil {
-			merged := map[string][]string{}
-			for _, part := range []map[string][]string{all[option.name].(map[string][]string), terms} {
-				for index, own := range part {
-					merged[index] = own
-				}
-			}
+			merged := maps.Clone(all[option.name].(map[string][]string))
+			maps.Copy(merged, terms)
 			option.value = merged
 		}
 		if all[option.name] = option.value; option.value == nil {
@@ -149,10 +147,8 @@ func (m members) setBytes(name, bytes string) members {
 // only returns the options with these names.
 func only(options []Option, names ...string) (kept []Option) {
 	for _, option := range options {
-		for _, name := range names {
-			if option.name == name {
-				kept = append(kept, option)
-			}
+		if slices.Contains(names, option.name) {
+			kept = append(kept, option)
 		}
 	}
 	return kept
@@ -160,7 +156,7 @@ func only(options []Option, names ...string) (kept []Option) {
 
 // with leaves the caller's slice unchanged.
 func with(options []Option, more ...Option) []Option {
-	return append(options[:len(options):len(options)], more...)
+	return slices.Concat(options, more)
 }
 
 // target has the key in the query, because proxies change paths such as "a//b".

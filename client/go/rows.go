@@ -65,10 +65,7 @@ func (c *Client) readRange(ctx context.Context, bucket, key string, options []Op
 	}
 	var page Page
 	for {
-		wanted := limit - len(page.Rows)
-		if wanted > pageMax {
-			wanted = pageMax
-		}
+		wanted := min(limit-len(page.Rows), pageMax)
 		var shown shownPage
 		frames, err := c.cluster.call(ctx, request{method: http.MethodGet, target: targetOf(with(options, Limit(wanted)))}, &shown)
 		if err != nil {

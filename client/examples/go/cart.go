@@ -2,15 +2,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"log"
+	"maps"
 	"os"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"example.org/eddy"
 )
@@ -42,9 +44,7 @@ func main() {
 	ctx, words := context.Background(), append(os.Args[1:], "", "", "")
 	node, user, verb, item := words[0], words[1], words[2], words[3]
 	count, _ := strconv.Atoi(words[4])
-	var newID [16]byte
-	_, err := rand.Read(newID[:])
-	check(err)
+	newID := uuid.New().String()
 	client, err := eddy.New(eddy.Config{Nodes: []string{node}})
 	check(err)
 
@@ -57,7 +57,7 @@ func main() {
 				}
 			}
 			if verb == "add" {
-				changed[fmt.Sprintf("%x", newID)] = []any{item, count}
+				changed[newID] = []any{item, count}
 			}
 			return json.Marshal(changed)
 		})
@@ -73,15 +73,8 @@ func main() {
 		}
 	}
 	var lines []string
-	for name := range totals {
-		lines = append(lines, name)
+	for _, name := range slices.Sorted(maps.Keys(totals)) {
+		lines = append(lines, fmt.Sprint(totals[name], " ", name))
 	}
-	sort.Strings(lines)
-	for place, name := range lines {
-		lines[place] = fmt.Sprint(totals[name], " ", name)
-	}
-	if len(lines) == 0 {
-		lines = []string{"empty"}
-	}
-	fmt.Println(strings.Join(lines, ", "))
+	fmt.Println(cmp.Or(strings.Join(lines, ", "), "empty"))
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,7 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -77,7 +78,7 @@ func (o object) options() (options []eddy.Option) {
 }
 
 func orFailure(result object, err error) object {
-	if failure := (*eddy.Error)(nil); errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*eddy.Error](err); ok {
 		return object{"error": failure.Code, "text": failure.Text, "version": failure.Version}
 	}
 	return result
@@ -117,17 +118,8 @@ func (o object) merge(entry eddy.Entry) ([]byte, error) {
 		number, _ := strconv.Atoi(string(values[0]))
 		return []byte(fmt.Sprint(number + 1)), nil
 	case "union":
-		var items []string
-		seen := map[string]bool{}
-		for _, value := range values {
-			for _, item := range strings.Split(string(value), ",") {
-				if !seen[item] {
-					seen[item], items = true, append(items, item)
-				}
-			}
-		}
-		sort.Strings(items)
-		return []byte(strings.Join(items, ",")), nil
+		items := slices.Sorted(strings.SplitSeq(string(bytes.Join(values, []byte(","))), ","))
+		return []byte(strings.Join(slices.Compact(items), ",")), nil
 	case "first":
 		return values[0], nil
 	case "delete":
@@ -243,8 +235,7 @@ func main() {
 		}
 		var group sync.WaitGroup
 		for place := range calls {
-			group.Add(1)
-			go func(call *object) { defer group.Done(); *call = answer(*call) }(&calls[place])
+			group.Go(func() { calls[place] = answer(calls[place]) })
 		}
 		group.Wait()
 		_ = json.NewEncoder(os.Stdout).Encode(calls)

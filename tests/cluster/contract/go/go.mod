@@ -1,6 +1,6 @@
 module example.org/contract
 
-go 1.19
+go 1.27
 
 require example.org/eddy v0.0.0
 
