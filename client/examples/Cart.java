@@ -1,3 +1,5 @@
+// The cart of docs/start/cart.md: java Cart.java NODE USER [add ITEM COUNT | remove ITEM]
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
@@ -6,52 +8,42 @@ import com.google.gson.JsonParser;
 import eddy.EddyClient;
 import eddy.Entry;
 import eddy.Key;
-import java.nio.charset.StandardCharsets;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.UUID;
-import java.util.stream.Collectors;
 
-/** The cart of docs/start/cart.md: Cart NODE USER [add ITEM COUNT | remove ITEM]. */
-public final class Cart {
-  private Cart() {}
-
-  private static JsonObject merge(Entry entry) {
-    JsonObject cart = new JsonObject();
-    for (String sibling : entry.texts()) {
-      JsonParser.parseString(sibling).getAsJsonObject().asMap().forEach((id, line) ->
-          cart.asMap().merge(id, line, (known, other) -> known.isJsonNull() ? known : other));
-    }
-    return cart;
+JsonObject merge(Entry entry) {
+  JsonObject cart = new JsonObject();
+  for (String sibling : entry.texts()) {
+    JsonParser.parseString(sibling).getAsJsonObject().asMap().forEach((id, line) ->
+        cart.asMap().merge(id, line, (known, other) -> known.isJsonNull() ? known : other));
   }
+  return cart;
+}
 
-  private static String itemOf(JsonElement line) {
-    return line.isJsonNull() ? "" : line.getAsJsonArray().get(0).getAsString();
-  }
+String itemOf(JsonElement line) {
+  return line.isJsonNull() ? "" : line.getAsJsonArray().get(0).getAsString();
+}
 
-  public static void main(String[] words) {
-    Key key = Key.of("carts", words[1]);
-    String newId = UUID.randomUUID().toString();
-    try (EddyClient client = EddyClient.builder(words[0]).build()) {
-      if (words.length > 2) {
-        client.update(key, entry -> {
-          JsonObject cart = merge(entry);
-          if (words[2].equals("add")) {
-            JsonArray line = new JsonArray();
-            line.add(words[3]);
-            line.add(Integer.valueOf(words[4]));
-            cart.add(newId, line);
-          } else {
-            cart.asMap().replaceAll((id, line) -> itemOf(line).equals(words[3]) ? JsonNull.INSTANCE : line);
-          }
-          return cart.toString().getBytes(StandardCharsets.UTF_8);
-        });
-      }
-      Map<String, Integer> totals = new TreeMap<>();
-      merge(client.get(key)).asMap().values().stream().filter(JsonElement::isJsonArray)
-          .forEach(line -> totals.merge(itemOf(line), line.getAsJsonArray().get(1).getAsInt(), Integer::sum));
-      System.out.println(totals.isEmpty() ? "empty"
-          : totals.entrySet().stream().map(total -> total.getValue() + " " + total.getKey()).collect(Collectors.joining(", ")));
+void main(String[] words) {
+  Key key = Key.of("carts", words[1]);
+  String newId = UUID.randomUUID().toString();
+  try (EddyClient client = EddyClient.builder(words[0]).build()) {
+    if (words.length > 2) {
+      client.update(key, entry -> {
+        JsonObject cart = merge(entry);
+        if (words[2].equals("add")) {
+          JsonArray line = new JsonArray();
+          line.add(words[3]);
+          line.add(Integer.valueOf(words[4]));
+          cart.add(newId, line);
+        } else {
+          cart.asMap().replaceAll((_, line) -> itemOf(line).equals(words[3]) ? JsonNull.INSTANCE : line);
+        }
+        return cart.toString().getBytes(StandardCharsets.UTF_8);
+      });
     }
+    Map<String, Integer> totals = new TreeMap<>();
+    merge(client.get(key)).asMap().values().stream().filter(JsonElement::isJsonArray)
+        .forEach(line -> totals.merge(itemOf(line), line.getAsJsonArray().get(1).getAsInt(), Integer::sum));
+    IO.println(totals.isEmpty() ? "empty"
+        : totals.entrySet().stream().map(total -> total.getValue() + " " + total.getKey()).collect(Collectors.joining(", ")));
   }
 }

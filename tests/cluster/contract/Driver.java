@@ -215,7 +215,7 @@ final class Driver {
           open(call.getAsJsonObject());
           answers.add(CompletableFuture.completedFuture(map()));
         } else {
-          answers.add(client.async(unused -> answer(call.getAsJsonObject())));
+          answers.add(client.async(_ -> answer(call.getAsJsonObject())));
         }
       }
       new PrintStream(System.out, true, UTF_8).println(GSON.toJson(answers.stream().map(CompletableFuture::join).toList()));

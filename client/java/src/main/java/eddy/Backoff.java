@@ -29,7 +29,7 @@ final class Backoff {
     }
     try {
       Thread.sleep(ThreadLocalRandom.current().nextLong(longestMs / 10, longestMs));
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return false;
     }

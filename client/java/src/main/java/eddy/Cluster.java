@@ -40,6 +40,7 @@ final class Cluster {
   private final String name = UUID.randomUUID().toString();
   private final TreeSet<Long> openWrites = new TreeSet<>();
   private long lastWrite;
+  private volatile boolean isClosed;
   private volatile long answeredAt = System.nanoTime();
 
   Cluster(Nodes nodes, String login, Duration timeout, Duration attemptTimeout, int connections) {
@@ -48,6 +49,11 @@ final class Cluster {
     this.timeout = timeout;
     this.attemptTimeout = attemptTimeout;
     this.slots = new Semaphore(connections, true);
+  }
+
+  void close() {
+    isClosed = true;
+    nodes.close();
   }
 
   /** Returns a response with the status 200 or 412. */
@@ -110,7 +116,7 @@ final class Cluster {
   /** What the attempts of one request have shown so far. */
   private final class Attempts {
     private final Conversation conversation;
-    private final long began = System.nanoTime();
+    private long began;
     private long number;
     private boolean maybeStored;
     private int late;
@@ -121,8 +127,12 @@ final class Cluster {
     }
 
     EddyException run() throws InterruptedException {
+      began = System.nanoTime();
       EddyException failure = EddyException.unavailable("none of " + nodes + " has an address", null);
       for (Backoff backoff = new Backoff(timeout); backoff.next(); ) {
+        if (isClosed) {
+          return EddyException.invalid("the client is closed: build a new one");
+        }
         List<Host> hosts = nodes.inTurn();
         // Waiting would not change it, and a node that is down must not hide it.
         EddyException lasting = null;

@@ -11,9 +11,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
@@ -33,17 +32,11 @@ public final class EddyClient extends Keys implements AutoCloseable {
   private static final int PAGE_MAX = 1000;
 
   final Set<ChangeFeed> feeds = ConcurrentHashMap.newKeySet();
-  private final ThreadPoolExecutor workers;
+  private final ExecutorService workers = Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("eddy-client").factory());
 
   private EddyClient(Builder builder) {
     super(new Cluster(new Nodes(builder.nodes, builder.tls, builder.attemptTimeout), builder.login, builder.timeout, builder.attemptTimeout,
         builder.connections));
-    workers = new ThreadPoolExecutor(builder.connections, builder.connections, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), work -> {
-      Thread thread = new Thread(work, "eddy-client");
-      thread.setDaemon(true);
-      return thread;
-    });
-    workers.allowCoreThreadTimeOut(true);
   }
 
   /** Takes the HTTP addresses of some nodes in one region, as HOST, HOST:PORT or URL. Requests are spread over them. */
@@ -102,17 +95,17 @@ public final class EddyClient extends Keys implements AutoCloseable {
     }
   }
 
-  /** Runs any calls on the client's own threads, as in {@code client.async(c -> c.get(key))}. Further calls wait in a queue. */
+  /** Runs any calls on a virtual thread, as in {@code client.async(c -> c.get(key))}. */
   public <T> CompletableFuture<T> async(Function<EddyClient, T> calls) {
     return CompletableFuture.supplyAsync(() -> calls.apply(this), workers);
   }
 
   public CompletableFuture<Entry> getAsync(Key key, Option... options) {
-    return async(client -> get(key, options));
+    return async(_ -> get(key, options));
   }
 
   public CompletableFuture<Entry> putAsync(Key key, byte[] value, Option... options) {
-    return async(client -> put(key, value, options));
+    return async(_ -> put(key, value, options));
   }
 
   /** Starts a session. */
@@ -235,15 +228,11 @@ public final class EddyClient extends Keys implements AutoCloseable {
     return feed;
   }
 
-  /** Closes the change feeds, and waits for the asynchronous calls. Idle connections close when the client is collected. */
+  /** Closes the change feeds, waits for the asynchronous calls, and closes the connections. Later calls fail. */
   @Override
   public void close() {
     feeds.forEach(ChangeFeed::close);
-    workers.shutdown();
-    try {
-      workers.awaitTermination(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException error) {
-      Thread.currentThread().interrupt();
-    }
+    workers.close();
+    cluster.close();
   }
 }

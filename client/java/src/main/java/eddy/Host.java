@@ -69,7 +69,7 @@ final class Host {
     try {
       request.headers().forEach(sent::header);
       more.forEach(sent::header);
-    } catch (IllegalArgumentException error) {
+    } catch (IllegalArgumentException _) {
       throw EddyException.invalid("the session's token has a character that no token has: pass it unchanged");
     }
     CompletableFuture<Response> head = new CompletableFuture<>();
@@ -78,7 +78,7 @@ final class Host {
         return HttpResponse.BodySubscribers.ofByteArray();
       }
       head.complete(new Response(200, info.headers(), new byte[0], this));
-      return HttpResponse.BodySubscribers.fromLineSubscriber(request.stream(), ended -> new byte[0], StandardCharsets.UTF_8, "\n");
+      return HttpResponse.BodySubscribers.fromLineSubscriber(request.stream(), _ -> new byte[0], StandardCharsets.UTF_8, "\n");
     });
     all.whenComplete((got, error) -> {
       if (error == null) {
@@ -92,7 +92,7 @@ final class Host {
       response = head.get(Math.max(silence.toNanos(), whole.toNanos()), TimeUnit.NANOSECONDS);
     } catch (ExecutionException error) {
       throw error.getCause() instanceof IOException cause ? cause : new IOException(error.getCause());
-    } catch (TimeoutException error) {
+    } catch (TimeoutException _) {
       throw new HttpTimeoutException("no response in time");
     } finally {
       if (!head.isDone()) {

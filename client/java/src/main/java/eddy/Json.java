@@ -51,12 +51,11 @@ final class Json {
     JsonArray words = new JsonArray();
     words.add(command);
     for (Object argument : arguments) {
-      if (argument instanceof byte[] bytes) {
-        words.add(GSON.toJsonTree(Map.of("base64", Base64.getEncoder().encodeToString(bytes))));
-      } else if (argument instanceof CharSequence || argument instanceof Number) {
-        words.add(argument.toString());
-      } else if (!(argument instanceof Option)) {
-        throw EddyException.invalid("an argument of a command is a string, a byte[] or a number, and not " + argument);
+      switch (argument) {
+        case byte[] bytes -> words.add(GSON.toJsonTree(Map.of("base64", Base64.getEncoder().encodeToString(bytes))));
+        case CharSequence _, Number _ -> words.add(argument.toString());
+        case Option _ -> { }
+        case null, default -> throw EddyException.invalid("a command's argument is a string, a byte[] or a number, and not " + argument);
       }
     }
     return words;

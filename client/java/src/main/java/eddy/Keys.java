@@ -30,12 +30,12 @@ public abstract class Keys {
 
   /** The entry has no siblings if the key does not exist. */
   public Entry get(Key key, Option... options) {
-    return batch(List.of(Operation.get(key, options))).get(0).get();
+    return batch(List.of(Operation.get(key, options))).getFirst().get();
   }
 
   /** Without {@link Option#replacing} the value becomes a sibling, or replaces the others in a last-writer-wins bucket. */
   public Entry put(Key key, byte[] value, Option... options) {
-    return batch(List.of(Operation.put(key, value, options))).get(0).get();
+    return batch(List.of(Operation.put(key, value, options))).getFirst().get();
   }
 
   public Entry put(Key key, String value, Option... options) {
@@ -44,7 +44,7 @@ public abstract class Keys {
 
   /** Removes the values that {@link Option#replacing} names, or else all values. The key's rows stay. */
   public Entry delete(Key key, Option... options) {
-    return batch(List.of(Operation.delete(key, options))).get(0).get();
+    return batch(List.of(Operation.delete(key, options))).getFirst().get();
   }
 
   /** Runs operations together, not atomically, and returns a result for each. Look at each: a failed one throws nothing here. */
@@ -89,7 +89,7 @@ public abstract class Keys {
         // It has been replaced meanwhile.
         return get(get.key, get.options);
       }
-      siblings.add(one.siblings().get(0));
+      siblings.add(one.siblings().getFirst());
       type = one.type();
     }
     siblings.sort(Comparator.comparing(Sibling::writtenAt));
@@ -114,14 +114,14 @@ public abstract class Keys {
         Option[] forUpdate = Option.with(Option.only(options, "r", "pr", "w", "sloppy"), new Option("for_update", true));
         Batch read = new Batch(List.of(Operation.get(key, forUpdate)));
         run(read);
-        Entry entry = entryOf(read.items.get(0));
+        Entry entry = entryOf(read.items.getFirst());
         if (!entry.type().equals("string")) {
           throw EddyException.invalid(
               "nothing written: the key is a " + entry.type() + ", which update would turn into a string; use command");
         }
         byte[] value = merge.apply(entry);
         try {
-          return write(entry, value, read.items.get(0).shown.has("blind"), options);
+          return write(entry, value, read.items.getFirst().shown.has("blind"), options);
         } catch (EddyException error) {
           // At the limit of siblings, a write succeeds only if it has read some of them.
           boolean isCrowded = error.code().equals("too-large") && error.getMessage().contains("siblings");
@@ -157,7 +157,7 @@ public abstract class Keys {
       if (sibling.contentType() != null || !sibling.metadata().isEmpty()) {
         kept.addAll(List.of(Option.contentType(sibling.contentType()), Option.metadata(sibling.metadata())));
       }
-      sibling.terms().forEach((index, own) -> terms.computeIfAbsent(index, unused -> new ArrayList<>()).addAll(own));
+      sibling.terms().forEach((index, own) -> terms.computeIfAbsent(index, _ -> new ArrayList<>()).addAll(own));
     }
     kept.add(new Option("index", terms));
     return kept.toArray(Option[]::new);

@@ -101,7 +101,7 @@ final class Nodes {
         String url = node.scheme() + "://" + name + ":" + node.port() + node.prefix();
         found.add(known.computeIfAbsent(url, base -> new Host(node.http(), base)));
       }
-    } catch (UnknownHostException error) {
+    } catch (UnknownHostException _) {
       return hosts.getOrDefault(node, List.of());
     }
     hosts.put(node, found);
@@ -131,6 +131,11 @@ final class Nodes {
       }
       host.admit(id);
     }
+  }
+
+  /** Requests in flight still end as usual. */
+  void close() {
+    listed.forEach(node -> node.http().shutdown());
   }
 
   @Override

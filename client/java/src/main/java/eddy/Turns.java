@@ -23,7 +23,7 @@ final class Turns {
   <T> T take(Key key, Duration patience, Supplier<T> work) {
     Queue queue;
     synchronized (this) {
-      queue = queues.computeIfAbsent(key, unused -> new Queue());
+      queue = queues.computeIfAbsent(key, _ -> new Queue());
       queue.callers++;
     }
     boolean hasTurn = false;
