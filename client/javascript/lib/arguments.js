@@ -11,7 +11,7 @@ function bytesOf(data, what) {
   if (typeof data !== "string") {
     throw new TypeError(`${what} must be a string or a Uint8Array, and is ${describe(data)}: encode it first, such as with JSON.stringify`);
   }
-  if (/\p{Surrogate}/u.test(data)) throw new TypeError(`${what} has half of a surrogate pair, which UTF-8 cannot store`);
+  if (!data.isWellFormed()) throw new TypeError(`${what} has half of a surrogate pair, which UTF-8 cannot store`);
   return Buffer.from(data);
 }
 

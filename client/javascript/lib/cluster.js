@@ -4,7 +4,6 @@
 
 const http = require("node:http");
 const https = require("node:https");
-const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { readAddresses } = require("./addresses.js");
 const { checkOptions, regionNames } = require("./arguments.js");

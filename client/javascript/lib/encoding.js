@@ -1,6 +1,7 @@
 // How names and values appear in URLs and in JSON.
 "use strict";
 
+const { isUtf8 } = require("node:buffer");
 const { bytesOf } = require("./arguments.js");
 
 // Proxies resolve dot segments, merge slashes and refuse a zero byte in a path, even where these are percent-encoded.
@@ -41,7 +42,7 @@ const wholeMs = (ms) => Math.max(1, Math.round(ms));
 function wordOf(argument) {
   if (typeof argument === "number" || typeof argument === "bigint") return String(argument);
   const bytes = bytesOf(argument, "an argument");
-  return Buffer.from(bytes.toString()).equals(bytes) ? bytes.toString() : { base64: bytes.toString("base64") };
+  return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString("base64") };
 }
 
 module.exports = { bytesIn, jsonOf, quote, target, wholeMs, withFragileKeyInQuery, wordOf };

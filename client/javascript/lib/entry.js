@@ -37,7 +37,7 @@ function entryFromJson({ siblings: shown, context, version, no_primary: noPrimar
     const value = frames[only.value_frame];
     return { values: [value], siblings: [{ value, writtenMs: only.written_ms }], context, version, type: "string" };
   }
-  const siblings = [...shown].sort((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1)).map((each) => ({
+  const siblings = shown.toSorted((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1)).map((each) => ({
     value: each.type ? Buffer.from(JSON.stringify(each.value) + "\n") : frames?.[each.value_frame] ?? bytesIn(each, "value"),
     writtenMs: each.written_ms,
     expiresAtMs: each.expires_at_ms,

@@ -2,7 +2,6 @@
 /* eslint-disable no-dupe-class-members */ // Debian 12's ESLint takes all private methods for one.
 "use strict";
 
-const { performance } = require("node:perf_hooks");
 const { bytesOf, checkOptions } = require("./arguments.js");
 const { NOT_DONE, runBatch, skipped } = require("./batch.js");
 const { WORTH_RETRYING } = require("./cluster.js");

@@ -6,7 +6,6 @@ const dns = require("node:dns/promises");
 const http = require("node:http");
 const https = require("node:https");
 const { isIP } = require("node:net");
-const { performance } = require("node:perf_hooks");
 const { withFragileKeyInQuery } = require("./encoding.js");
 const { EddyError, lateError } = require("./errors.js");
 const { isFromNode, notANode } = require("./replies.js");

@@ -1,8 +1,6 @@
 // Queues that let a few callers through at a time, in the order of arrival.
 "use strict";
 
-const { performance } = require("node:perf_hooks");
-
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 class Turns {
@@ -34,22 +32,22 @@ class Turns {
 
   #wait(queue) {
     const began = performance.now();
-    return new Promise((resolve) => {
-      let timer;
-      const start = () => {
-        clearTimeout(timer);
-        queue.waiting.delete(start);
-        queue.running++;
-        resolve();
-      };
-      const watch = () => {
-        const leftMs = Math.max(began, queue.movedAt) + this.#patienceMs - performance.now();
-        if (leftMs <= 0) start();
-        else if (leftMs < Infinity) timer = setTimeout(watch, Math.min(leftMs, TIMER_MAX_MS));
-      };
-      queue.waiting.add(start);
-      watch();
-    });
+    const { promise, resolve } = Promise.withResolvers();
+    let timer;
+    const start = () => {
+      clearTimeout(timer);
+      queue.waiting.delete(start);
+      queue.running++;
+      resolve();
+    };
+    const watch = () => {
+      const leftMs = Math.max(began, queue.movedAt) + this.#patienceMs - performance.now();
+      if (leftMs <= 0) start();
+      else if (leftMs < Infinity) timer = setTimeout(watch, Math.min(leftMs, TIMER_MAX_MS));
+    };
+    queue.waiting.add(start);
+    watch();
+    return promise;
   }
 }
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import ssl
 import urllib.parse
-from typing import Sequence
+from collections.abc import Sequence
 
 _PORTS = {"http": 80, "https": 443}
 _PREFIX = re.compile(r"[!-~]*")

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import base64
-from typing import Any, Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from typing import Any
 
 from . import _frames
 from ._cluster import WORTH_RETRYING

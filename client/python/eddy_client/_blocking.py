@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import functools
 import ssl
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, Sequence, TypeVar
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from ._client import AsyncClient, AsyncSession
 from ._cluster import CONNECTIONS
@@ -15,10 +16,7 @@ from ._runtime import BlockingRuntime, run_blocking
 from ._transaction import AsyncTransaction
 
 T = TypeVar("T")
-if TYPE_CHECKING:
-    # Python 3.9 lacks these. Type checkers know them without the package.
-    from typing_extensions import Concatenate, ParamSpec
-    P = ParamSpec("P")
+P = ParamSpec("P")
 
 
 def _forwarded(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:

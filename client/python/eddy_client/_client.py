@@ -5,7 +5,8 @@ from __future__ import annotations
 import dataclasses
 import json
 import ssl
-from typing import Any, AsyncContextManager, AsyncIterator, Awaitable, Callable, Sequence, TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from typing import Any, TypeVar
 
 from . import _ranges
 from ._cluster import CONNECTIONS, Cluster
@@ -38,7 +39,7 @@ class AsyncSession(AsyncKeys):
     def __init__(self, cluster: Cluster, token: str | None):
         super().__init__(cluster)
         self._token = token or "new"
-        self._lock: AsyncContextManager[Any] = cluster.runtime.lock()
+        self._lock = cluster.runtime.lock()
 
     @property
     def token(self) -> str:

@@ -11,7 +11,7 @@ import random
 import ssl
 import threading
 import time
-from typing import Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from . import _region_report
 from ._addresses import read_addresses

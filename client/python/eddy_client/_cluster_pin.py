@@ -4,7 +4,7 @@ Threads share the pin without a lock, because of forks."""
 
 from __future__ import annotations
 
-from typing import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 
 PATH = "/livez"
 

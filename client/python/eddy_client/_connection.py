@@ -8,7 +8,8 @@ import os
 import socket
 import ssl
 import time
-from typing import Any, Callable, TypeVar
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 from ._runtime import Runtime, is_ready
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import base64
 import dataclasses
 import json
-from typing import Any, List, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from . import _metadata
 from ._connection import Response
@@ -57,7 +58,7 @@ class Row(Entry):
     term: str | None = None  # by which it was found
 
 
-class Page(List[Row]):
+class Page(list[Row]):
     """A list of rows or keys."""
 
     next: bytes | None = None  # pass it as `after` to continue; None at the end

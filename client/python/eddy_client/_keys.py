@@ -7,7 +7,8 @@ import dataclasses
 import enum
 import inspect
 import time
-from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from typing import Any, Literal, TypeVar, cast
 
 from . import _batch, _frames, _metadata
 from ._cluster import NO_PRIMARY, WORTH_RETRYING, Cluster
@@ -26,8 +27,8 @@ DELETE = Deletion.DELETE  # what a merge function returns to delete the key
 
 T = TypeVar("T")
 Key = TypeVar("Key", bound=Data)
-Merge = Callable[[Tuple[bytes, ...]], Union[Data, Deletion, Awaitable[Union[Data, Deletion]]]]
-Quorum = Union[int, Literal["one", "quorum", "all"]]
+Merge = Callable[[tuple[bytes, ...]], Data | Deletion | Awaitable[Data | Deletion]]
+Quorum = int | Literal["one", "quorum", "all"]
 
 ATTEMPTS = 64
 CONCURRENCY = 16

@@ -11,7 +11,8 @@ import random
 import ssl
 import time
 import urllib.parse
-from typing import Any, Iterator
+from collections.abc import Iterator
+from typing import Any
 
 from . import _cluster_pin, _metadata
 from ._cluster_pin import ClusterPin

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from typing import Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 PATIENCE_SECONDS = 2.0
 _RETURN_LAG_MAX_SECONDS = 1.0

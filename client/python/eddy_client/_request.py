@@ -9,10 +9,11 @@ import math
 import numbers
 import re
 import urllib.parse
-from typing import Any, Mapping, Sequence, Union, cast
+from collections.abc import Mapping, Sequence
+from typing import Any, cast
 
-Data = Union[str, bytes]
-Terms = Mapping[str, Union[str, Sequence[str]]]  # by index
+Data = str | bytes
+Terms = Mapping[str, str | Sequence[str]]  # by index
 
 _KEY_TARGET = re.compile(r"(/(?:kv|rows)/[^/]*/)([^?]+)\??(.*)")
 # Proxies resolve dot segments, merge slashes and refuse a zero byte in a path, even where these are percent-encoded.

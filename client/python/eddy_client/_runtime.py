@@ -13,7 +13,8 @@ import selectors
 import socket
 import threading
 import time
-from typing import Any, AsyncContextManager, Callable, Coroutine, Protocol, TypeVar, cast
+from collections.abc import Callable, Coroutine
+from typing import Any, Protocol, TypeVar, cast
 
 T = TypeVar("T")
 Worker = Callable[[], Coroutine[Any, Any, None]]
@@ -41,7 +42,7 @@ class Runtime(Protocol):
     async def run_workers(self, worker: Worker, count: int) -> None:
         """Runs `count` calls of `worker` concurrently."""
 
-    def lock(self) -> AsyncContextManager[Any]: ...
+    def lock(self) -> contextlib.AbstractAsyncContextManager[Any]: ...
 
     def signal(self) -> Signal: ...
 
@@ -126,7 +127,7 @@ class BlockingRuntime:
             look_up()
         try:
             return found.result(min(seconds, threading.TIMEOUT_MAX))
-        except concurrent.futures.TimeoutError:
+        except TimeoutError:
             raise TimeoutError("the name was not resolved in time") from None
 
     async def run_workers(self, worker: Worker, count: int) -> None:
@@ -137,7 +138,7 @@ class BlockingRuntime:
         for other in others:
             other.result()
 
-    def lock(self) -> AsyncContextManager[Any]:
+    def lock(self) -> contextlib.AbstractAsyncContextManager[Any]:
         return _ThreadLock()
 
     def signal(self) -> Signal:
@@ -174,13 +175,13 @@ class AsyncioRuntime:
             lookup = asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
         try:
             return await asyncio.wait_for(lookup, seconds)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise TimeoutError("the name was not resolved in time") from None
 
     async def run_workers(self, worker: Worker, count: int) -> None:
         await asyncio.gather(*(worker() for _ in range(count)))
 
-    def lock(self) -> AsyncContextManager[Any]:
+    def lock(self) -> contextlib.AbstractAsyncContextManager[Any]:
         return asyncio.Lock()
 
     def signal(self) -> Signal:

@@ -10,7 +10,7 @@ import math
 import os
 import threading
 import time
-from typing import AsyncIterator
+from collections.abc import AsyncIterator
 
 from ._runtime import Runtime, Signal
 
