@@ -148,7 +148,7 @@ class Linters(unittest.TestCase):
                    "no-unused-vars")
 
     def fires_in_go(self, linter, good, bad, message):
-        self.fires(linter, "a/a.go", f"package a\n\n{good}\n", f"package a\n\n{bad}\n", message, {"a/go.mod": "module a\n\ngo 1.19\n"})
+        self.fires(linter, "a/a.go", f"package a\n\n{good}\n", f"package a\n\n{bad}\n", message, {"a/go.mod": "module a\n\ngo 1.27\n"})
 
     def test_gofmt(self):
         self.fires_in_go("gofmt", "const One = 1", "const One=1", "gofmt -w")

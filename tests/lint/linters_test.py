@@ -16,11 +16,10 @@ from pathlib import Path
 
 import tree
 from new_files import new_files
+from tests.cluster.clients import toolchains
 
 # Debian's ESLint needs this to find its modules when Node.js is not Debian's.
 DEBIAN_NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
-# Debian's staticcheck understands only Debian's Go, whatever else is installed.
-DEBIAN_GO = {"PATH": f"/usr/bin:{os.environ['PATH']}", "GOROOT": "", "GOPROXY": "off", "GOFLAGS": "-buildvcs=false"}
 
 # For these libraries and programs, clang-tidy spends more time on the headers that they share than on their own sources.
 # So it reads each batch at once, in this order. resp_test is left out because server_test has another class FakeFront.
@@ -147,34 +146,38 @@ def eslint(root, _build):
 
 
 def gofmt(root, _build):
+    toolchains.require("go")
     # Its exit status is 0 also for a file that it would change.
     script = 'set -o pipefail; gofmt -l "$@" | awk \'{ print $0 ": run gofmt -w on it" } END { exit NR > 0 }\''
-    return complaints(root, ["bash", "-c", script, "gofmt"], new_files(root, "go"), **DEBIAN_GO)
+    return complaints(root, ["bash", "-c", script, "gofmt"], new_files(root, "go"))
 
 
 def in_go_packages(root, command):
     """The command runs in each package's folder, because the packages belong to several modules."""
     folders = sorted({Path(path).parent for path in new_files(root, "go")})
     return [re.sub(r"(?m)^(\./)?(?=\w+\.go:)", f"{folder}/", text)
-            for folder in folders for text in complaints(root / folder, command, ["."], **DEBIAN_GO)]
+            for folder in folders for text in complaints(root / folder, command, ["."], **toolchains.GO_ENVIRONMENT)]
 
 
 def go_vet(root, _build):
-    return in_go_packages(root, ["/usr/bin/go", "vet"])
+    toolchains.require("go")
+    return in_go_packages(root, ["go", "vet"])
 
 
 def staticcheck(root, _build):
-    return in_go_packages(root, ["/usr/bin/go-staticcheck"])
+    toolchains.require("go")
+    return in_go_packages(root, [toolchains.fetched("staticcheck") / "staticcheck"])
 
 
 def checkstyle(root, _build):
-    return complaints(root, ["/usr/bin/checkstyle", "-c", str(Path(__file__).with_name("checkstyle.xml"))], new_files(root, "java"))
+    command = [*toolchains.JAVA, "-cp", toolchains.class_path("checkstyle"), "com.puppycrawl.tools.checkstyle.Main"]
+    return complaints(root, [*command, "-c", str(Path(__file__).with_name("checkstyle.xml"))], new_files(root, "java"))
 
 
 def javac(root, _build):
     with tempfile.TemporaryDirectory() as classes:
-        return complaints(root, ["javac", "--release", "17", "-encoding", "UTF-8", "-Xlint:all", "-Xdoclint:all,-missing", "-Werror",
-                                 "-cp", "/usr/share/java/gson.jar", "-d", classes], new_files(root, "java"))
+        return complaints(root, [*toolchains.JAVAC, "-Xlint:all", "-Xdoclint:all,-missing", "-Werror",
+                                 "-cp", toolchains.class_path("gson"), "-d", classes], new_files(root, "java"))
 
 
 LINTERS = {linter.__name__: linter

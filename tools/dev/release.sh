@@ -82,12 +82,12 @@ release_image() {
 }
 
 release_clients() {
-  install python3-pip python3-setuptools python3-wheel default-jdk-headless libgoogle-gson-java
-  command -v npm >/dev/null || install npm
-  cp -r client/python "$work/" # setuptools builds beside its sources
-  /usr/bin/python3 -m pip wheel --quiet --no-index --no-deps --no-build-isolation --wheel-dir "$made" "$work/python"
+  cp -r client/{python,java} "$work/" # both are built beside their sources
+  python3 -m pip wheel --quiet --no-deps --wheel-dir "$made" "$work/python"
   npm pack --loglevel=error --offline --cache "$work/npm" --pack-destination "$made" ./client/javascript >/dev/null
-  client/java/package "$made/eddy-client.jar"
+  rm -rf "$work/java/target"
+  maven -f "$work/java" package
+  mv "$work"/java/target/eddy-client-*.jar "$made/eddy-client.jar"
   cp -r client/go "$work/eddy-client-go"
   pack eddy-client-go >"$made/eddy-client-go-$version.tar.gz"
 }
@@ -134,6 +134,8 @@ release() {
   is_supported_system || die "a release contains Debian's libraries, so make it on Debian 12"
   [[ ${parts[*]} != *image* || $system == bookworm ]] ||
     die "the image needs programs that were built on Debian 12. Leave it out: ./dev release archive deb clients"
+  [[ ${parts[*]} != *clients* ]] || { install python3; /usr/bin/python3 tests/cluster/clients/toolchains.py python3 node mvn; } ||
+    die "install that, or leave the clients out: ./dev release archive deb image"
   [[ -z $out || -z $(ls -A "$out" 2>/dev/null) ]] || die "$out is not empty. Pass a new directory to --out"
   SOURCE_DATE_EPOCH=$(git log -1 --format=%ct) || die "a release names its commit, so make it in a git checkout"
   export SOURCE_DATE_EPOCH

@@ -8,6 +8,7 @@ import sys
 import unittest
 
 import harness
+import toolchains
 from http_keys_support import ask
 
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
@@ -145,6 +146,7 @@ class BlindAdditionsTest(unittest.TestCase):
             client.update("default", key, lambda values: calls.append(values) or "figs", on_no_primary=lambda: calls.append("no primary"))
             self.assertEqual(calls, ["no primary", ()])
             self.assertTrue(client.get("default", key).no_primary)
+        toolchains.require("node")
         said = subprocess.run(["node", "-e", JAVASCRIPT, ROOT / "client/javascript", ",".join(addresses), self.tag + "js"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(said.stdout.splitlines(), ["unavailable", "unavailable", "no primary", "true"], said.stderr)

@@ -1,11 +1,10 @@
 """The Python and JavaScript clients stay in the cluster that answered first, unless it is rebuilt at all their addresses."""
 
 import contextlib
-import shutil
 import subprocess
-import sys
 import unittest
 
+import toolchains
 from harness import HTTP, Cluster
 from http_clients_support import ROOT
 from port_forward import PortForward
@@ -58,10 +57,11 @@ class ClusterIdentityTest(unittest.TestCase):
             self.assertEqual(other.nodes[0].get("rebuilt"), "v")
 
     def test_python(self):
-        self.check("python", sys.executable, "-B", "-c", PYTHON)
+        toolchains.require("python3")
+        self.check("python", "python3", "-B", "-c", PYTHON)
 
-    @unittest.skipUnless(shutil.which("node"), "needs Node.js")
     def test_javascript(self):
+        toolchains.require("node")
         self.check("javascript", "node", "-e", JAVASCRIPT)
 
 

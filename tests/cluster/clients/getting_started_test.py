@@ -15,6 +15,7 @@ import unittest
 import compose_files
 import harness
 import manual_pages
+import toolchains
 from harness import wait_until
 from manual_pages import ROOT
 
@@ -52,7 +53,9 @@ class Reader:
                     self.test.addCleanup(self.names["client"].close)
                 self.test.assertEqual(printed.getvalue(), manual_pages.promised(code), page)
             elif harness.LONG or "ioredis" not in code:
-                self.test.assertEqual(self.output("node --input-type=module", code), manual_pages.promised(code), page)
+                with self.test.subTest(page):
+                    toolchains.require("node")
+                    self.test.assertEqual(self.output("node --input-type=module", code), manual_pages.promised(code), page)
 
     def type_commands(self, console):
         for command, pattern in manual_pages.commands(console):

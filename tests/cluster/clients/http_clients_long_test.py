@@ -13,13 +13,12 @@ import unittest
 
 import harness
 import http_clients_support as support
+import toolchains
 from http_clients_support import ROOT, run
 
 sys.path.insert(0, str(ROOT / "client/python"))
 from eddy_client import Client, UnknownOutcome  # noqa: E402
 
-PIP = [sys.executable, "-m", "pip", "--disable-pip-version-check"]
-OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 # In place of @types/node, which not every Node.js has.
 NODE_TYPES = """
 declare module "node:tls" { export interface SecureContextOptions { ca?: string } }
@@ -42,7 +41,7 @@ class InstallationTest(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def assert_python_installs(self, source):
-        run(*PIP, "install", *OFFLINE, "--target", self.folder, source)
+        run(*toolchains.pip("install"), "--target", self.folder, source)
         run(sys.executable, "-I", "-S", "-c", "import sys; sys.path.append('.'); from eddy_client import *; AsyncClient", cwd=self.folder)
         self.assertTrue((self.folder / "eddy_client/py.typed").exists())
         (licence,) = self.folder.glob("eddy_client-*.dist-info/**/LICENSE")
@@ -58,18 +57,16 @@ class InstallationTest(unittest.TestCase):
         self.assertEqual([path.name for suffix in ("ts", "cc", "py", "txt") for path in installed.rglob(f"*.{suffix}")], ["index.d.ts"])
 
     def test_python_from_a_wheel(self):
-        run(*PIP, "wheel", *OFFLINE, "-w", self.folder, self.repository / "client/python")
+        run(*toolchains.pip("wheel"), "-w", self.folder, self.repository / "client/python")
         self.assert_python_installs(*self.folder.glob("*.whl"))
 
     def test_python_from_git(self):
         self.assert_python_installs(f"git+file://{self.repository}#subdirectory=client/python")
 
-    @unittest.skipUnless(shutil.which("npm"), "npm is not installed")
     def test_javascript_from_a_tarball(self):
         run("npm", "pack", "--cache", self.folder / "cache", self.repository / "client/javascript", cwd=self.folder)
         self.assert_javascript_installs(*self.folder.glob("*.tgz"))
 
-    @unittest.skipUnless(shutil.which("npm"), "npm is not installed")
     def test_javascript_from_git(self):
         self.assert_javascript_installs(f"git+file://{self.repository}")
 
@@ -175,4 +172,6 @@ class FailoverTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    toolchains.require("node")
+    toolchains.restart_in_default_python()
     unittest.main(verbosity=2)

@@ -16,6 +16,7 @@ import threading
 import unittest
 
 import http_clients_support as support
+import toolchains
 from http_clients_support import ROOT, run
 
 sys.path.insert(0, str(ROOT / "client/python"))
@@ -330,6 +331,7 @@ class AsyncioTest(unittest.TestCase):
 
 class JavaScriptTest(unittest.TestCase):
     def test_the_cases_of_http_client_mjs(self):
+        toolchains.require("node")
         program = shutil.copy(ROOT / "tests/cluster/clients/http_client.mjs", cluster.folder)
         run("node", program, ",".join(nodes), proxy.address, cluster.host(201), cwd=cluster.folder)
 
@@ -341,6 +343,7 @@ class DocumentationTest(unittest.TestCase):
                                         ("client/python/README.md", "python", [sys.executable]),
                                         ("client/javascript/README.md", "js", ["node", "--input-type=module"])]:
             with self.subTest(page):
+                toolchains.require("node" if language == "js" else "python3")
                 program, promised = support.example(page, language)
                 self.assertTrue(promised)
                 program = program.replace('"127.0.0.', f'"{cluster.network}.')
@@ -360,6 +363,7 @@ class WithoutANodeTest(unittest.TestCase):
     """Runs last, because the node stays dead. http_clients_long_test.py kills and stops every node under load."""
 
     def test_both_clients_keep_writing(self):
+        toolchains.require("node")
         program = shutil.copy(ROOT / "client/examples/list.mjs", cluster.folder)
 
         def change(who, *words):
@@ -382,4 +386,5 @@ class WithoutANodeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    toolchains.restart_in_default_python()
     unittest.main(verbosity=2)

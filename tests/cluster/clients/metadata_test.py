@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 import harness
+import toolchains
 from browser import Page, find_chromium
 from http_keys_support import ask
 
@@ -180,6 +181,7 @@ class MetadataTest(KeyCase):
             self.assertRaisesRegex(EddyError, "control", client.put, "pages", "py", "v", metadata={"a": "b\r\nc: d"})
 
     def test_javascript(self):
+        toolchains.require("node")
         ended = subprocess.run(["node", "-e", JAVASCRIPT, ROOT / "client/javascript", n2.address], capture_output=True, timeout=60)
         self.assertEqual(json.loads(ended.stdout or "null"), ["text/plain", {"city": "Forlì à"}, ["invalid-argument"] * 2], ended.stderr)
 

@@ -8,6 +8,7 @@ import sys
 import unittest
 
 import harness
+import toolchains
 from http_keys_support import ask
 
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
@@ -78,6 +79,7 @@ class NamedQuorumsTest(unittest.TestCase):
             entry = client.get("wide", "py", r="all")
             self.assertEqual((entry.value, entry.expires_at_ms is None), (b"w", False))
             self.assertRaises(EddyError, client.get, "wide", "py", r="most")
+        toolchains.require("node")
         ended = subprocess.run(["node", "-e", JAVASCRIPT, ROOT / "client/javascript", self.n2.address], capture_output=True, timeout=60)
         self.assertEqual(ended.stdout, b"w true\n", ended.stderr)
 

@@ -8,28 +8,27 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
+
+from tests.cluster.clients import toolchains
 
 HERE = pathlib.Path(__file__).parent
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
-GSON = "/usr/share/java/gson.jar"
-# Debian's, whatever else is installed, and without a download of modules.
-GO = "/usr/bin/go"
-GO_ENVIRONMENT = {**{name: value for name, value in os.environ.items() if name != "GOROOT"}, "GOPROXY": "off", "GOFLAGS": "-buildvcs=false"}
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-
-
-def build_java(folder, *sources):
-    subprocess.run(["javac", "-cp", GSON, "-d", folder, *(ROOT / "client/java/src").rglob("*.java"), *sources], check=True)
 
 
 def command_of(language, folder):
-    if language == "go":
-        subprocess.run([GO, "build", "-o", f"{folder}/driver", "."], cwd=HERE / "go", env=GO_ENVIRONMENT, check=True)
-    elif language == "java":
-        build_java(folder, HERE / "Driver.java")
-    return {"python": [sys.executable, HERE / "driver.py"], "javascript": ["node", HERE / "driver.mjs"], "go": [f"{folder}/driver"],
-            "java": [*JAVA, "-cp", f"{GSON}:{folder}", "Driver"]}[language]
+    toolchains.require({"python": "python3", "javascript": "node", "go": "go", "java": "javac"}[language])
+    match language:
+        case "python":
+            return ["python3", HERE / "driver.py"]
+        case "javascript":
+            return ["node", HERE / "driver.mjs"]
+        case "go":
+            subprocess.run(["go", "build", "-o", f"{folder}/driver", "."], cwd=HERE / "go", env=toolchains.GO_ENVIRONMENT, check=True)
+            return [f"{folder}/driver"]
+    gson = toolchains.class_path("gson")
+    sources = [*(ROOT / "client/java/src").rglob("*.java"), HERE / "Driver.java"]
+    subprocess.run([*toolchains.JAVAC, "-cp", gson, "-d", folder, *sources], check=True)
+    return [*toolchains.JAVA, "-cp", f"{gson}:{folder}", "Driver"]
 
 
 class Result(dict):

@@ -6,22 +6,23 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
 import harness
 import manual_pages
-from drivers import GO, GO_ENVIRONMENT, GSON, JAVA, ROOT
+from drivers import ROOT
 from http_clients_support import run
 from rows_support import ctl, split
+from tests.cluster.clients import toolchains
 
 
 class InstalledCartsTest(unittest.TestCase):
     def setUp(self):
+        toolchains.require(*toolchains.OLDEST)
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.repository = self.folder / "eddy"
-        shutil.copytree(ROOT / "client", self.repository / "client", ignore=shutil.ignore_patterns("build", "*.egg-info"))
+        shutil.copytree(ROOT / "client", self.repository / "client", ignore=shutil.ignore_patterns("build", "target", "*.egg-info"))
         shutil.copy(ROOT / "package.json", self.repository)
         for words in (["init", "-b", "main"], ["add", "."], ["commit", "-m", "Test"]):
             run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words, cwd=self.repository)
@@ -32,26 +33,27 @@ class InstalledCartsTest(unittest.TestCase):
         folder.mkdir()
         (folder / "main.go").write_text(source)
         # Git takes the repository's address from the local folder, so nothing leaves the machine.
-        environment = {**GO_ENVIRONMENT, "GOPROXY": "direct", "GOSUMDB": "off", "GOPATH": str(self.folder / "go"), "GOFLAGS": "-modcacherw",
+        environment = {**os.environ, "GOPROXY": "direct", "GOSUMDB": "off", "GOPATH": str(self.folder / "go"), "GOFLAGS": "-modcacherw",
                        "GIT_ALLOW_PROTOCOL": "file", "GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": f"url.file://{self.folder}/.insteadOf",
                        "GIT_CONFIG_VALUE_0": "https://git.example.org/"}
         for words in (["mod", "init", name], ["mod", "edit", "-replace", "example.org/eddy=git.example.org/eddy.git/client/go@main"],
                       ["mod", "tidy"], ["build"]):
-            run(GO, *words, cwd=folder, env=environment)
+            run("go", *words, cwd=folder, env=environment)
         return [folder / name]
 
     def install_java(self):
         run("git", "clone", f"file://{self.repository}", self.folder / "clone")
-        run("client/java/package", self.folder / "eddy-client.jar", cwd=self.folder / "clone")
-        return [*JAVA, "-cp", f"{self.folder}/eddy-client.jar:{GSON}"]
+        toolchains.fetched("maven_plugins")
+        run("mvn", "--offline", "--batch-mode", "-f", "client/java", "package", cwd=self.folder / "clone")
+        (jar,) = self.folder.glob("clone/client/java/target/*.jar")
+        return [*toolchains.JAVA, "-cp", f"{jar}:{toolchains.class_path('gson')}"]
 
     def carts(self):
-        run("/usr/bin/python3", "-m", "pip", "install", "--no-index", "--no-build-isolation", "--target", self.folder,
-            f"git+file://{self.repository}#subdirectory=client/python")
+        run(*toolchains.pip("install"), "--target", self.folder, f"git+file://{self.repository}#subdirectory=client/python")
         shutil.copytree(self.repository / "client/javascript", self.folder / "node_modules/eddy-client")
         for name, language in (("cart.py", "python"), ("cart.mjs", "js")):
             (self.folder / name).write_text(manual_pages.program("docs/start/cart.md", language))
-        return [[sys.executable, self.folder / "cart.py"], ["node", self.folder / "cart.mjs"],
+        return [["python3", self.folder / "cart.py"], ["node", self.folder / "cart.mjs"],
                 self.go_program("cart", (ROOT / "client/examples/go/cart.go").read_text()),
                 [*self.install_java(), ROOT / "client/examples/Cart.java"]]
 
