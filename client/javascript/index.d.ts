@@ -117,6 +117,8 @@ export type Operation =
   | ({ op: "put"; key: Data; value: Data } & PutOptions)
   | ({ op: "delete"; key: Data } & DeleteOptions);
 
+type ResultOf<T> = T extends { op: "get" } ? Entry : Written | string | undefined;
+
 /** Overrides the bucket's read quorum. Linearizable buckets refuse these options. */
 export interface ReadQuorum {
   /** How many nodes must answer. */
@@ -222,6 +224,7 @@ declare class Keys {
   ): Promise<string | undefined>;
 
   /** A batch runs its operations together, not atomically. It resolves to the results in order, or throws a BatchError. */
+  batch<T extends Operation[] | []>(bucket: string, operations: T, options?: BatchOptions): Promise<{ [K in keyof T]: ResultOf<T[K]> }>;
   batch(bucket: string, operations: Iterable<Operation>, options?: BatchOptions): Promise<(Entry | Written | string | undefined)[]>;
   getMany(bucket: string, keys: Iterable<Data>, options?: ReadQuorum & BatchOptions): Promise<Entry[]>;
   putMany(
