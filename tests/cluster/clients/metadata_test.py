@@ -28,7 +28,7 @@ const client = new (require(process.argv[1]).Client)(process.argv[2]);
 const refusal = (bucket, metadata) => client.put(bucket, "js", "v", { metadata }).catch((error) => error.code);
 client.put("pages", "js", "v", { contentType: "text/plain", metadata: { City: "Forlì à" } })
   .then(() => client.update("pages", "js", () => "w"))
-  .then(() => Promise.all([client.get("pages", "js"), refusal("default", { a: "b" }), refusal("pages", { a: "b\\r\\nc: d" })]))
+  .then(() => Promise.all([client.get("pages", "js"), refusal("bare", { a: "b" }), refusal("pages", { a: "b\\r\\nc: d" })]))
   .then(([{ contentType, metadata }, ...codes]) => console.log(JSON.stringify([contentType, metadata, codes])))
   .finally(() => client.close());
 """
@@ -39,6 +39,7 @@ def setUpModule():
     # Four nodes, so that each forwards some keys.
     cluster = unittest.enterModuleContext(harness.Cluster(4))
     n1, n2 = cluster.nodes[:2]
+    ctl("bucket", "create", "bare", "metadata=false", "--yes", "--wait")
     create("pages")
     for bucket, (properties, _) in BUCKETS.items():
         create(bucket, *properties)
@@ -68,11 +69,15 @@ class KeyCase(unittest.TestCase):
 
 
 class MetadataTest(KeyCase):
-    def test_a_bucket_without_the_property_ignores_it_unless_the_client_insists(self):
-        self.put("default/k", "v", {**PAGE, "X-Eddy-Meta-Large": "x" * 5000})
-        self.assertEqual(described("default/k"), PLAIN)
-        self.assertIn(b"metadata=true", ask(n1, "PUT", "default/k?metadata=true", "v", PAGE).body)
-        self.assertIn(b"metadata=true", n1.ctl("put", "k", "v", "--meta", "a=b").stderr)
+    def test_a_bucket_keeps_it_by_default(self):
+        self.put("default/k", "v")
+        self.assertEqual(described("default/k"), DESCRIBED)
+
+    def test_a_bucket_with_metadata_false_ignores_it_unless_the_client_insists(self):
+        self.put("bare/k", "v", {**PAGE, "X-Eddy-Meta-Large": "x" * 5000})
+        self.assertEqual(described("bare/k"), PLAIN)
+        self.assertIn(b"metadata=true", ask(n1, "PUT", "bare/k?metadata=true", "v", PAGE).body)
+        self.assertIn(b"metadata=true", n1.ctl("put", "--bucket", "bare", "k", "v", "--meta", "a=b").stderr)
 
     def test_every_kind_of_bucket_keeps_it_until_the_value_is_replaced(self):
         for bucket, (_, database) in BUCKETS.items():
@@ -152,7 +157,7 @@ class MetadataTest(KeyCase):
         exported = ctl("export", "--bucket", "saved").stdout
         ctl("import", "-", "--into", "copy", stdin=exported)
         self.assertEqual(described("copy/k"), DESCRIBED)
-        self.assertIn(b"metadata=true", ctl("import", "-", "--into", "other", stdin=exported).stderr)
+        self.assertIn(b"metadata=true", ctl("import", "-", "--into", "bare", stdin=exported).stderr)
         with tempfile.TemporaryDirectory() as folder:
             ctl("backup", "create", folder)
             ctl("put", "--bucket", "saved", "k", "v", "--meta", "owner=bob")
@@ -177,7 +182,7 @@ class MetadataTest(KeyCase):
             self.assertEqual((len(entry.values), entry.content_type, entry.metadata), (1, "text/plain", {"city": "Forlì à"}))
             client.put("pages", "py", "v", context=entry.context)
             self.assertEqual((client.get("pages", "py").content_type, client.get("pages", "py").metadata), (None, {}))
-            self.assertRaisesRegex(EddyError, "metadata=true", client.put, "default", "py", "v", content_type="text/plain")
+            self.assertRaisesRegex(EddyError, "metadata=true", client.put, "bare", "py", "v", content_type="text/plain")
             self.assertRaisesRegex(EddyError, "control", client.put, "pages", "py", "v", metadata={"a": "b\r\nc: d"})
 
     def test_javascript(self):
