@@ -32,10 +32,10 @@ class InstalledCartsTest(unittest.TestCase):
         folder = self.folder / name
         folder.mkdir()
         (folder / "main.go").write_text(source)
-        # Git takes the repository's address from the local folder, so nothing leaves the machine.
+        # Git takes the repository's address from the local folder, so nothing leaves the machine. Go allows that only with GOINSECURE.
         environment = {**os.environ, "GOPROXY": "direct", "GOSUMDB": "off", "GOPATH": str(self.folder / "go"), "GOFLAGS": "-modcacherw",
                        "GIT_ALLOW_PROTOCOL": "file", "GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": f"url.file://{self.folder}/.insteadOf",
-                       "GIT_CONFIG_VALUE_0": "https://git.example.org/"}
+                       "GIT_CONFIG_VALUE_0": "https://git.example.org/", "GOINSECURE": "git.example.org"}
         for words in (["mod", "init", name], ["mod", "edit", "-replace", "example.org/eddy=git.example.org/eddy.git/client/go@main"],
                       ["mod", "tidy"], ["build"]):
             run("go", *words, cwd=folder, env=environment)
