@@ -214,7 +214,8 @@ class FollowTest(unittest.TestCase):
             node.ctl("faults", "set", "[]")
         self.assert_told(follower, beyond)
 
-    def test_after_a_restart_of_all_nodes_the_keys_are_listed_again(self):
+    def resume_after(self, end):
+        """Changes k7 while nobody follows, ends and restarts all nodes, and resumes the feed."""
         cluster = self.start()
         n1, n2, _ = cluster.nodes
         values = {}
@@ -228,12 +229,21 @@ class FollowTest(unittest.TestCase):
         put(n2, "shop", "k7", "changed", **{"X-Eddy-Context": request(n2, "GET", "/kv/shop/k7")[1]["X-Eddy-Context"]})
         values["k7"] = ["changed"]
         for node in cluster.nodes:
-            self.assertEqual(node.stop(), harness.STOPPED)
+            end(node)
         for node in cluster.nodes:
             node.start()
         for node in cluster.nodes:
             node.wait_ready()
-        again = self.follow([n2], "shop", since=position)
+        return n1, values, self.follow([n2], "shop", since=position)
+
+    def test_after_a_clean_restart_of_all_nodes_a_feed_continues_without_a_listing(self):
+        n1, _, again = self.resume_after(lambda node: self.assertEqual(node.stop(), harness.STOPPED))
+        put(n1, "shop", "new", "v")
+        self.assert_told(again, {"k7": ["changed"], "new": ["v"]})
+        self.assertEqual(again.names(), [])
+
+    def test_after_a_crash_of_all_nodes_the_keys_are_listed_again(self):
+        n1, values, again = self.resume_after(lambda node: node.kill())
         self.assert_told(again, values)
         wait_until(lambda: "listed" in again.names(), "the end of the list")
         self.assertEqual(again.names()[0], "listing")
