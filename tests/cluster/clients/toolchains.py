@@ -27,7 +27,7 @@ def why_unusable(program):
         said = subprocess.run([program, "version" if program == "go" else "--version"], capture_output=True, text=True, check=True).stdout
     except (OSError, subprocess.CalledProcessError):
         return needed
-    found = re.search(r"\d+(\.\d+)*", said)[0]
+    found = re.search(r"(?:v| |go)(\d+(\.\d+)*)", said)[1]
     if tuple(map(int, found.split("."))) < OLDEST[program]:
         return f"{needed}, which has {found}"
     return why_unusable("javac") if program == "mvn" else None
