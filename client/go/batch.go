@@ -76,7 +76,7 @@ func (k *Keys) run(ctx context.Context, talk *batch) *Error {
 	}
 	// Tokens often come back from a browser.
 	failure := ErrInvalidArgument.with("the session's token has a character that no token has: pass it unchanged")
-	if strings.IndexFunc(talk.session, func(letter rune) bool { return letter < ' ' || letter > '~' }) < 0 {
+	if !strings.ContainsFunc(talk.session, func(letter rune) bool { return letter < ' ' || letter > '~' }) {
 		failure = k.cluster.send(ctx, talk)
 	}
 	for _, place := range talk.pending {
@@ -173,7 +173,8 @@ func (b *batch) take(reply *response) (worst *Error) {
 	var shown struct{ Results []shownKey }
 	frames, failure := decode(reply, &shown)
 	if failure != nil || len(shown.Results) != len(b.pending) {
-		return ErrUnknownOutcome.because(fmt.Errorf("%d results for %d operations", len(shown.Results), len(b.pending)), "the reply cannot be read")
+		cause := fmt.Errorf("%d results for %d operations", len(shown.Results), len(b.pending))
+		return ErrUnknownOutcome.because(cause, "the reply cannot be read")
 	}
 	if token := reply.header.Get("X-Eddy-Session"); token != "" {
 		b.session = token

@@ -70,7 +70,8 @@ func newNodes(config Config) (*nodes, error) {
 			text = "eddy://" + text
 		}
 		base, err := url.Parse(text)
-		if err != nil || base.Hostname() == "" || base.User != nil || (base.Scheme != "eddy" && base.Scheme != "http" && base.Scheme != "https") {
+		if err != nil || base.Hostname() == "" || base.User != nil ||
+			(base.Scheme != "eddy" && base.Scheme != "http" && base.Scheme != "https") {
 			return nil, ErrInvalidArgument.with("%q is not an address: give HOST, HOST:PORT or a URL without a login", given)
 		}
 		if base.Scheme == "http" && config.TLS != nil {
@@ -173,10 +174,8 @@ func (n *nodes) note(h *host, hasAnswered bool) {
 		h.failures, h.downUntil = 0, time.Time{}
 		return
 	}
-	pause := downMax
-	if h.failures++; h.failures < 6 {
-		pause = 500 * time.Millisecond << h.failures
-	}
+	h.failures++
+	pause := min(500*time.Millisecond<<min(h.failures, 6), downMax)
 	h.downUntil, h.isChecked = time.Now().Add(pause), false
 	h.transport.CloseIdleConnections()
 }

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import tree
 from new_files import new_files
+from tests.cluster.clients import toolchains
 
 # Debian's ESLint needs this to find its modules when Node.js is not Debian's.
 DEBIAN_NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
@@ -130,7 +131,9 @@ def mypy(root, _build):
         # mypy calls every script without a suffix __main__.
         folders[Path(path).parent if path.endswith(".py") else path].append(path)
     with tempfile.TemporaryDirectory() as cache:
-        return [text for paths in folders.values() for text in complaints(root, ["/usr/bin/mypy", f"--cache-dir={cache}"], paths)]
+        command = ["/usr/bin/mypy", f"--cache-dir={cache}"]
+        # Examples and benchmarks import the Python client.
+        return [text for paths in folders.values() for text in complaints(root, command, paths, MYPYPATH="client/python")]
 
 
 def shellcheck(root, _build):
@@ -142,7 +145,43 @@ def eslint(root, _build):
                       NODE_PATH=DEBIAN_NODE_PATH)
 
 
-LINTERS = {linter.__name__: linter for linter in (clang_tidy, flake8, mypy, shellcheck, eslint)}
+def gofmt(root, _build):
+    toolchains.require("go")
+    # Its exit status is 0 also for a file that it would change.
+    script = 'set -o pipefail; gofmt -l "$@" | awk \'{ print $0 ": run gofmt -w on it" } END { exit NR > 0 }\''
+    return complaints(root, ["bash", "-c", script, "gofmt"], new_files(root, "go"))
+
+
+def in_go_packages(root, command):
+    """The command runs in each package's folder, because the packages belong to several modules."""
+    folders = sorted({Path(path).parent for path in new_files(root, "go")})
+    return [re.sub(r"(?m)^(\./)?(?=\w+\.go:)", f"{folder}/", text)
+            for folder in folders for text in complaints(root / folder, command, ["."], **toolchains.GO_ENVIRONMENT)]
+
+
+def go_vet(root, _build):
+    toolchains.require("go")
+    return in_go_packages(root, ["go", "vet"])
+
+
+def staticcheck(root, _build):
+    toolchains.require("go")
+    return in_go_packages(root, [toolchains.fetched("staticcheck") / "staticcheck"])
+
+
+def checkstyle(root, _build):
+    command = [*toolchains.JAVA, "-cp", toolchains.class_path("checkstyle"), "com.puppycrawl.tools.checkstyle.Main"]
+    return complaints(root, [*command, "-c", str(Path(__file__).with_name("checkstyle.xml"))], new_files(root, "java"))
+
+
+def javac(root, _build):
+    with tempfile.TemporaryDirectory() as classes:
+        return complaints(root, [*toolchains.JAVAC, "-Xlint:all", "-Xdoclint:all,-missing", "-Werror",
+                                 "-cp", toolchains.class_path("gson"), "-d", classes], new_files(root, "java"))
+
+
+LINTERS = {linter.__name__: linter
+           for linter in (clang_tidy, flake8, mypy, shellcheck, eslint, gofmt, go_vet, staticcheck, checkstyle, javac)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[2] not in LINTERS:

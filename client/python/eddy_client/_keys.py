@@ -7,7 +7,8 @@ import dataclasses
 import enum
 import inspect
 import time
-from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from typing import Any, Literal, TypeVar, cast
 
 from . import _batch, _frames, _metadata
 from ._cluster import NO_PRIMARY, WORTH_RETRYING, Cluster
@@ -26,8 +27,8 @@ DELETE = Deletion.DELETE  # what a merge function returns to delete the key
 
 T = TypeVar("T")
 Key = TypeVar("Key", bound=Data)
-Merge = Callable[[Tuple[bytes, ...]], Union[Data, Deletion, Awaitable[Union[Data, Deletion]]]]
-Quorum = Union[int, Literal["one", "quorum", "all"]]
+Merge = Callable[[tuple[bytes, ...]], Data | Deletion | Awaitable[Data | Deletion]]
+Quorum = int | Literal["one", "quorum", "all"]
 
 ATTEMPTS = 64
 CONCURRENCY = 16
@@ -151,15 +152,16 @@ class AsyncKeys:
                        w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that writes keys."""
         known, shared = contexts or {}, _given(op="put", ttl=ttl, w=w, pw=pw, sloppy=sloppy)
-        return await self.batch(bucket, [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()],
-                                concurrency=concurrency)
+        puts = [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()]
+        return await self.batch(bucket, puts, concurrency=concurrency)
 
     async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
                           concurrency: int = CONCURRENCY,
                           w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that deletes keys."""
         known, shared = contexts or {}, _given(op="delete", w=w, pw=pw, sloppy=sloppy)
-        return await self.batch(bucket, [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)], concurrency=concurrency)
+        deletes = [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)]
+        return await self.batch(bucket, deletes, concurrency=concurrency)
 
     async def _read(self, path: str, headers: dict[str, str], r: Quorum | None, pr: Quorum | None,
                     sloppy: bool | None) -> tuple[Entry, bool]:

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,7 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -57,11 +58,14 @@ func convert[T any](given any) (converted T) {
 func (o object) options() (options []eddy.Option) {
 	for name, option := range map[string]eddy.Option{
 		"sort": eddy.Sort(o.bytes("sort")), "context": eddy.Replacing(o.text("context")), "if_version": eddy.IfVersion(o.text("if_version")),
-		"if_absent": eddy.IfAbsent(), "ttl_ms": eddy.TTL(o.ms("ttl_ms")), "expires_at_ms": eddy.ExpiresAt(time.UnixMilli(int64(o.number("expires_at_ms")))),
-		"content_type": eddy.ContentType(o.text("content_type")), "metadata": eddy.Metadata(convert[map[string]string](o["metadata"])),
+		"if_absent": eddy.IfAbsent(), "ttl_ms": eddy.TTL(o.ms("ttl_ms")),
+		"expires_at_ms": eddy.ExpiresAt(time.UnixMilli(int64(o.number("expires_at_ms")))),
+		"content_type":  eddy.ContentType(o.text("content_type")), "metadata": eddy.Metadata(convert[map[string]string](o["metadata"])),
 		"r": eddy.R(eddy.Quorum(o.number("r"))), "w": eddy.W(eddy.Quorum(o.number("w"))), "prefix": eddy.Prefix(o.bytes("prefix")),
-		"from": eddy.From(o.bytes("from")), "to": eddy.To(o.bytes("to")), "after": eddy.After(o.bytes("after")), "term": eddy.Term(o.text("term")),
-		"reverse": eddy.Reverse(), "limit": eddy.Limit(o.number("limit")), "all": eddy.AllRows(), "since": eddy.Since(o.text("since")), "rows": eddy.WithRows(),
+		"from": eddy.From(o.bytes("from")), "to": eddy.To(o.bytes("to")), "after": eddy.After(o.bytes("after")),
+		"term":    eddy.Term(o.text("term")),
+		"reverse": eddy.Reverse(), "limit": eddy.Limit(o.number("limit")), "all": eddy.AllRows(),
+		"since": eddy.Since(o.text("since")), "rows": eddy.WithRows(),
 	} {
 		if o[name] != nil {
 			options = append(options, option)
@@ -74,7 +78,7 @@ func (o object) options() (options []eddy.Option) {
 }
 
 func orFailure(result object, err error) object {
-	if failure := (*eddy.Error)(nil); errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*eddy.Error](err); ok {
 		return object{"error": failure.Code, "text": failure.Text, "version": failure.Version}
 	}
 	return result
@@ -114,17 +118,8 @@ func (o object) merge(entry eddy.Entry) ([]byte, error) {
 		number, _ := strconv.Atoi(string(values[0]))
 		return []byte(fmt.Sprint(number + 1)), nil
 	case "union":
-		var items []string
-		seen := map[string]bool{}
-		for _, value := range values {
-			for _, item := range strings.Split(string(value), ",") {
-				if !seen[item] {
-					seen[item], items = true, append(items, item)
-				}
-			}
-		}
-		sort.Strings(items)
-		return []byte(strings.Join(items, ",")), nil
+		items := slices.Sorted(strings.SplitSeq(string(bytes.Join(values, []byte(","))), ","))
+		return []byte(strings.Join(slices.Compact(items), ",")), nil
 	case "first":
 		return values[0], nil
 	case "delete":
@@ -240,8 +235,7 @@ func main() {
 		}
 		var group sync.WaitGroup
 		for place := range calls {
-			group.Add(1)
-			go func(call *object) { defer group.Done(); *call = answer(*call) }(&calls[place])
+			group.Go(func() { calls[place] = answer(calls[place]) })
 		}
 		group.Wait()
 		_ = json.NewEncoder(os.Stdout).Encode(calls)

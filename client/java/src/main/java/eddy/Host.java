@@ -63,12 +63,13 @@ final class Host {
 
   /** A response that is not a node's counts as a broken connection, because it says nothing about a key or a write. */
   Response exchange(Request request, Map<String, String> more, Duration silence, Duration whole) throws IOException, InterruptedException {
-    HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(base + request.target())).timeout(silence).header("Accept", Response.FRAMES)
+    HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(base + request.target())).timeout(silence)
+        .header("Accept", Response.FRAMES)
         .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(request.body()));
     try {
       request.headers().forEach(sent::header);
       more.forEach(sent::header);
-    } catch (IllegalArgumentException error) {
+    } catch (IllegalArgumentException _) {
       throw EddyException.invalid("the session's token has a character that no token has: pass it unchanged");
     }
     CompletableFuture<Response> head = new CompletableFuture<>();
@@ -77,7 +78,7 @@ final class Host {
         return HttpResponse.BodySubscribers.ofByteArray();
       }
       head.complete(new Response(200, info.headers(), new byte[0], this));
-      return HttpResponse.BodySubscribers.fromLineSubscriber(request.stream(), ended -> new byte[0], StandardCharsets.UTF_8, "\n");
+      return HttpResponse.BodySubscribers.fromLineSubscriber(request.stream(), _ -> new byte[0], StandardCharsets.UTF_8, "\n");
     });
     all.whenComplete((got, error) -> {
       if (error == null) {
@@ -91,7 +92,7 @@ final class Host {
       response = head.get(Math.max(silence.toNanos(), whole.toNanos()), TimeUnit.NANOSECONDS);
     } catch (ExecutionException error) {
       throw error.getCause() instanceof IOException cause ? cause : new IOException(error.getCause());
-    } catch (TimeoutException error) {
+    } catch (TimeoutException _) {
       throw new HttpTimeoutException("no response in time");
     } finally {
       if (!head.isDone()) {
