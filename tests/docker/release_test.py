@@ -44,7 +44,7 @@ class FilesTest(unittest.TestCase):
         release(self.folder, "clients")
         checked = re.findall(r"(?m)^(.*): OK$", must("env", "-C", str(self.folder), "LC_ALL=C", "sha256sum", "-c", "SHA256SUMS"))
         self.assertCountEqual([*checked, "SHA256SUMS"], os.listdir(self.folder))
-        self.assertCountEqual([name.split(".")[-1] for name in checked], ["RELEASE", "whl", "tgz"])
+        self.assertCountEqual([name.split(".")[-1] for name in checked], ["RELEASE", "whl", "tgz", "jar", "gz"])
         stated = dict(line.split(": ") for line in (self.folder / "RELEASE").read_text().splitlines())
         self.assertIn("{version}+{commit}".format(**stated), must(harness.EDDYD, "--version"))
 
