@@ -232,6 +232,17 @@ class DataBrowserTest(DataCase):
             self.press("#all-rows")
             self.assertEqual(self.column(1), [key])
 
+    def test_the_forms_keep_names_that_a_text_field_cannot_hold(self):
+        page = self.page
+        for key, shown in ((b"two\nlines", r"two\nlines"), (b"\xff", r"\xff")):
+            name = base64.b64encode(key).decode()
+            put(self.n1, "odd", {"key_base64": name, "sort_base64": name, "value": "wanted"}, {"key_base64": name, "sort": "a", "value": "other"})
+            page.run("void go('#keys?%s')" % urllib.parse.urlencode({"bucket": "odd", "rows": key, "prefix": key}))
+            page.submit("row-range", reverse=True)
+            self.assertEqual((self.column(2), page.run("$('find').key.value")), (["wanted"], shown))
+            self.press("#find-rows")
+            self.assertEqual(self.column(2), ["other", "wanted"])
+
     def test_counters_sets_and_maps_are_shown_and_not_overwritten(self):
         page = self.page
         for key, command, kind, shown in (("visits", ["INCRBY", 7], "counter", ["7"]),

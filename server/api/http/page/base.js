@@ -76,6 +76,10 @@ function readable(raw) {
   return visible(raw.replace(character, (part) => textOf(part) ?? escaped(part))).replace(/^ | $/g, escaped);
 }
 
+// A text field cannot hold line breaks or invalid UTF-8. It shows such a name with escapes, and stands for `raw` until the user edits it.
+const fieldText = (raw) => (/[\r\n]/.test(raw) ? null : textOf(raw)) ?? readable(raw);
+const fieldBytes = (text, raw = '') => (text === fieldText(raw) ? raw : bytesOf(text));
+
 // Null if the bytes are not text, or some of them are invisible.
 function printable(raw) {
   const text = textOf(raw);

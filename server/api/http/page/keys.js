@@ -5,6 +5,8 @@ const kValuesMax = 1 << 20;  // of all siblings together; beyond, each is loaded
 // The open key or row, or null: its name, and once it is looked up `explained` or `unexplained`, `fallbacks`, `hasRows`,
 // and `read` or `unread`. `replaced`: the read that a write replaces. `journey`: the request that was sent last.
 let opened = null;
+// The names that the address has put into the search form.
+let sought = {};
 
 function saySiblings({read: {siblings}, hasConflict}) {
   if (hasConflict) return `${siblings.length} siblings: these values were written concurrently.`;
@@ -102,8 +104,8 @@ function openKey(name) {
 // Opens a key, a row, a range, or else the list of a prefix.
 function openKeys(parameters) {
   const {bucket = 'default', key = '', sort, rows, index, prefix = ''} = parameters ?? {};
-  $('find').bucket.value = textOf(bucket) ?? '';
-  $('find').key.value = textOf(key || rows || (index === undefined ? prefix : '')) ?? '';
+  sought = {bucket, key: key || rows || (index === undefined ? prefix : '')};
+  for (const [name, raw] of Object.entries(sought)) $('find')[name].value = fieldText(raw);
   if (key !== '') return openKey({bucket, key, sort: sort || undefined});
   opened = null;
   forgetPlace();
@@ -129,8 +131,8 @@ function lookUpAfterSilence() {
 
 function submitFind(event) {
   event.preventDefault();
-  const bucket = bytesOf(event.target.bucket.value || 'default');
-  const key = bytesOf(event.target.key.value);
+  const bucket = fieldBytes(event.target.bucket.value, sought.bucket) || 'default';
+  const key = fieldBytes(event.target.key.value, sought.key);
   const button = event.submitter?.id;
   if (button === 'find-index') return go(rangeAddress({bucket, index: ''}));
   if (key !== '' && button !== 'find-prefix') return go(button === 'find-rows' ? rowsAddress({bucket, key}) : keyAddress({bucket, key}));

@@ -37,7 +37,7 @@ async function readRange(kind, view) {
 function rangeForm(view, {id, controls, button}) {
   const submit = (event) => {
     event.preventDefault();
-    const typed = [...new FormData(event.target)].map(([name, text]) => [name, bytesOf(text)]);
+    const typed = [...new FormData(event.target)].map(([name, text]) => [name, fieldBytes(text, view[name])]);
     go(rangeAddress({...view, reverse: undefined, ...Object.fromEntries(typed)}));
   };
   return h('form', {id, class: 'line bounds', autocomplete: 'off', onsubmit: submit}, controls,
@@ -47,7 +47,7 @@ function rangeForm(view, {id, controls, button}) {
 }
 
 const rangeField = (view, name, label, more = {}) =>
-  h('label', {}, label, h('input', {name, value: textOf(view[name] ?? ''), spellcheck: 'false', autocapitalize: 'none', ...more}));
+  h('label', {}, label, h('input', {name, value: fieldText(view[name] ?? ''), spellcheck: 'false', autocapitalize: 'none', ...more}));
 
 function valueCells({siblings}) {
   const shown = (sibling) => (isStructured(sibling) ? h('span', {class: 'quiet'}, `a ${sibling.type}`) : excerpt(sibling));
