@@ -205,6 +205,7 @@ class DataBrowserTest(DataCase):
         self.page.submit("find", bucket="latest", key="ann")
         self.page.submit("write", value="new", quorum="3")
         self.assertEqual([(each["value"], each["index"]) for each in siblings(self.n2, "latest", key="ann")], [("new", {"tag": ["won"]})])
+        self.assertNotIn("reads its copy", self.page.text("#found .journey"))
 
     def test_a_linearizable_row_is_not_written_over_a_change_that_the_page_has_not_read(self):
         page = self.page

@@ -8,7 +8,7 @@ const randomId = (length) => Array.from(crypto.getRandomValues(new Uint8Array(le
 
 // A batch of one put carries any metadata in its body. As headers, a proxy could drop some, and the browser would add a content type.
 async function sendWrite(origin, {bucket, key, sort, quorum, value, context, expiresAtMs, metadata}) {
-  const put = {...metadata, op: 'put', bucket_base64: btoa(bucket), key_base64: btoa(key), sort_base64: sort && btoa(sort), value_base64: btoa(bytesOf(value)),
+  const put = {...metadata, op: 'put', bucket_base64: btoa(bucket), key_base64: btoa(key), sort_base64: sort && btoa(sort), value,
     w: quorum, context: context || undefined, expires_at_ms: expiresAtMs};
   const [result] = (await ask(`${origin}/batch`, {operations: [put]}, 20000)).results;
   if (result.error) throw new Refusal(result.status, result.error);
@@ -28,6 +28,7 @@ async function sendRequest(request) {
 }
 
 // Returns {request, reply or error, trace or traceError}. A user who may not trace still gets the reply.
+// A node traces only the first request for the key, which in a bucket with indexes is the read beside a write: `tracedOnlyRead`.
 async function tracedRequest(request) {
   const subject = {id: randomId(16), bucket_base64: btoa(request.bucket), key_base64: btoa(storedKeyOf(request))};
   const askTrace = (more = {}) => ask(`${originOf(request.via)}/admin/v1/cluster.trace`, {...subject, ...more});
@@ -38,7 +39,8 @@ async function tracedRequest(request) {
   try {
     let answer = await askTrace();
     for (const until = Date.now() + kLateStepsWaitMs; answer.under_way && Date.now() < until; answer = await askTrace()) await pause(100);
-    journey.trace = answer.requests[0];
+    journey.tracedOnlyRead = request.value !== undefined && answer.requests[0]?.command === 'GET';
+    if (!journey.tracedOnlyRead) journey.trace = answer.requests[0];
     await askTrace({end: 1});
   } catch (error) {
     journey.traceError = error;
@@ -93,10 +95,11 @@ function stepRow(step, trace, totalUs) {
 }
 
 function showJourney(journey, replicas) {
-  const {request, error, trace, traceError} = journey;
+  const {request, error, trace, traceError, tracedOnlyRead} = journey;
   const failure = error && whyNot(error);
   if (!trace) {
     return h('div', {class: 'journey'}, failure ?? h('p', {}, 'The request succeeded, but its steps were not recorded.'),
+      tracedOnlyRead && !error && h('p', {class: 'quiet'}, 'The node recorded a read of the key instead, as it does in a bucket with indexes.'),
       traceError && !error && whyNot(traceError));
   }
   const isRead = request.value === undefined;
