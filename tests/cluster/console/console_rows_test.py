@@ -9,6 +9,7 @@ import unittest
 import urllib.parse
 
 from console import Console, origin, selected
+from console_dynamo_test import FAULTS, NO_ANTI_ENTROPY
 from console_work_test import ConsoleCase, needs_chromium
 from harness import HTTP, OK, Cluster
 
@@ -260,6 +261,41 @@ class DataBrowserTest(DataCase):
         self.assertEqual(self.column(2), ["3"])
         self.press("#found td a")
         page.shows("#found .of", "counter")
+
+
+@needs_chromium
+class UnreadMetadataTest(DataCase):
+    def test_a_write_keeps_the_metadata_of_a_key_that_the_page_has_not_read(self):
+        cluster = self.enterContext(Cluster(3, FAULTS, environment=NO_ANTI_ENTROPY))
+        n1, n2, _ = cluster.nodes
+        self.ctl(n1, "bucket", "create", "latest", "conflict=lww", "indexes=tag")
+        self.ctl(n1, "user", "set", "writer", "--", "on", "allkeys", "+@write", ">secret")
+        cluster.wait_for_settings()
+        kept = {"metadata": {"owner": "ann"}, "index": {"tag": ["a"]}}
+        put(n1, "latest", {"key": "ann", "value": "old"})
+        page = self.page = self.enterContext(Console(origin(n1), width=390, height=844))
+
+        def stored():
+            newest = max(siblings(n2, "latest", key="ann"), key=lambda each: each["written_ms"])
+            return {member: newest[member] for member in ("value", *kept) if member in newest}
+
+        page.submit("cut", one="n1", other="n3", relay=False)
+        page.shows(".matrix", "no link")
+        put(n1, "latest", {"key": "ann", "value": "newer", "w": 2, **kept})
+        page.submit("find", bucket="latest", key="ann")
+        page.shows("#found .read", "has not read the key")
+        page.submit("write", value="newest")
+        self.assertEqual(stored(), {"value": "newest", **kept})
+
+        page.run("openLogin()")
+        page.submit("who-form", user="writer", password="secret")
+        page.shows("#found .read", "Permission denied")
+        page.submit("write", value="blind")
+        page.shows("#found .wrong", "Nothing was written")
+        page.snapshot("metadata-unread", "#keys")
+        self.assertEqual(stored(), {"value": "newest", **kept})
+        page.submit("write", metadata="{}")
+        self.assertEqual(stored(), {"value": "blind"})
 
 
 @needs_chromium

@@ -25,10 +25,24 @@ function keptMetadata({siblings}, hasConflict) {
 function metadataField({replaced, hasConflict, writes}) {
   const members = Object.entries(replaced ? keptMetadata(replaced, hasConflict) : {}).filter(([, value]) => value !== undefined);
   const text = members.length === 0 ? '' : `{${members.map(([name, value]) => `"${name}": ${JSON.stringify(value)}`).join(',\n ')}}`;
-  const state = !replaced ? 'none, because nothing was read' : text === '' ? 'none were read' : 'kept, unless you edit them';
+  const state = !replaced ? 'read when you write, and kept' : text === '' ? 'none were read' : 'kept, unless you edit them';
   return h('details', {class: 'whole-row'}, h('summary', {}, `Metadata and index terms: ${state}`),
     h('textarea', {name: 'metadata', 'data-key': `after ${writes ?? 0}`, rows: 4, 'aria-label': 'Metadata and index terms, as JSON', spellcheck: 'false',
       autocapitalize: 'none', placeholder: '{"content_type": "text/plain",\n "metadata": {"owner": "ann"},\n "index": {"email": ["ann@example.org"]}}'}, text));
+}
+
+// Even a write without a context can replace a value, so the metadata is read now if the page has not read it and the user has typed none.
+// A write with a chosen quorum must also work where only that many replicas answer.
+async function metadataToWrite(subject, text, {via, quorum}) {
+  if (subject.replaced || text.trim() !== '') return parseMetadata(text);
+  const readWith = (r) => ask(originOf(via) + keyPath(subject, {values: false, r}));
+  try {
+    const read = await readWith().catch((error) => (quorum && error.status >= 500 ? readWith(quorum) : Promise.reject(error)));
+    return keptMetadata(read, await hasConflictIn(subject, read, via));
+  } catch (error) {
+    throw new Error(`Nothing was written, because the metadata to keep could not be read: ${error.message.replace(/\.$/, '')}. ` +
+      'To write without metadata and index terms, enter {} for them.');
+  }
 }
 
 // The node checks the members' values.

@@ -17,12 +17,12 @@ function beginEdit(read) {
   form.value.focus();
 }
 
-// `form`: the one that chooses the quorum and the node, if any. `details()`: the rest of the request.
+// `form`: the one that chooses the quorum and the node, if any. `details({via, quorum})`: the rest of the request.
 function sendForKey(subject, form, details) {
   return act(subject, showKey, async () => {
-    const more = details();
-    const via = form?.via?.value ?? seen.status.said_by;
-    const journey = await tracedRequest({...keyNameOf(subject), via, quorum: Number(form?.quorum.value) || undefined, ...more});
+    const route = {via: form?.via?.value ?? seen.status.said_by, quorum: Number(form?.quorum.value) || undefined};
+    const more = await details(route);
+    const journey = await tracedRequest({...keyNameOf(subject), ...route, ...more});
     if (!journey.error && more.value && form.value.value === more.value) form.value.value = '';
     await lookUp(subject, journey);
     if (!journey.error && more.value) subject.writes = (subject.writes ?? 0) + 1;
@@ -57,9 +57,9 @@ function requestForms(subject) {
   const through = () => links.canCut && choice('via', 'through', nodeNames().map((name) => [name, name]), seen.status.said_by);
   const submit = (more) => (event) => {
     event.preventDefault();
-    sendForKey(subject, event.target, () => more(event.target));
+    sendForKey(subject, event.target, (route) => more(event.target, route));
   };
-  const written = (form) => ({value: form.value.value, metadata: parseMetadata(form.metadata.value),
+  const written = async (form, route) => ({value: form.value.value, metadata: await metadataToWrite(subject, form.metadata.value, route),
     ...(form.replaces.checked && replaced && {context: replaced.context, expiresAtMs: keptExpiryMs(replaced)})});
   return h('div', {class: 'requests', 'data-key': keyAddress(subject)},
     h('h3', {}, 'Send a request and watch it'),
@@ -69,5 +69,5 @@ function requestForms(subject) {
       metadataField(subject),
       h('button', {}, 'Write'), choice('quorum', 'W', quorums, ''), through(),
       h('label', {'data-key': Boolean(replaced) && 'replaces'}, h('input', {type: 'checkbox', name: 'replaces', checked: Boolean(replaced), disabled: !replaced}), 'Replace what was read'),
-      h('small', {class: 'whole-row'}, 'A write that replaces nothing is concurrent with the existing values.')));
+      h('small', {class: 'whole-row'}, 'Otherwise the write becomes a sibling, or overwrites the value in a bucket without siblings.')));
 }
