@@ -183,6 +183,16 @@ class DailyWorkTest(ConsoleCase):
         self.assertEqual([warning in said for warning in warnings], [True] * 5, (warnings, said))
         self.page.snapshot("settings-plan", "#bucket-outcome")
 
+    def test_the_doctor_asks_for_a_repair_after_an_index_is_removed(self):
+        for bucket in ("people", "places"):
+            self.ctl(self.n1, "bucket", "create", bucket, "indexes=name")
+            for indexes, needs_repair in (("name,age", False), ("age", True)):
+                self.edit_bucket(bucket, indexes=indexes)
+                self.assertEqual("index repair" in self.commit_bucket(), needs_repair)
+        findings = self.n1.ctl("doctor").stdout.decode()
+        self.assertRegex(findings, r"(?s)'people'.*'places'.*an index was changed or removed")
+        self.page.snapshot("settings-index", "#bucket-outcome")
+
     def test_only_a_bucket_without_keys_gets_another_consistency(self):
         self.store(self.n1, "used", {"key": "value"})
         self.assertIn("has keys", self.edit_bucket("used", consistency="linearizable"))

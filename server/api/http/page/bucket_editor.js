@@ -96,15 +96,28 @@ async function previewEdits(event) {
   $('bucket-outcome')?.scrollIntoView({block: 'nearest'});
 }
 
+// The entries of a changed or removed index stay. As in tools/ctl/rows/index_marks.h, a setting then tells `eddyctl doctor` to ask for a repair.
+async function indexRepairMarks({bucket, described, plan}) {
+  const indexesIn = (text) => (text ?? '').split(',').map((each) => each.trim()).filter(Boolean);
+  const before = indexesIn(described.properties.find((each) => each.name === 'indexes')?.own);
+  const after = indexesIn(plan.changes[0].value?.indexes);
+  if (bucket === '' || before.every((each) => after.includes(each))) return [];
+  const name = 'record/index_repairs';
+  const {value, version = 0} = (await call('settings.show')).values[name] ?? {};
+  return [{name, value: {...value, [bucket]: 'an index was changed or removed'}, seen: version}];
+}
+
 function commitEdits(subject) {
   return act(subject, showEditor, async () => {
     const {changes, unused} = subject.plan;
     try {
       if (unused.length > 0 && !(await areVacant(unused))) throw new Error('Nothing was changed, because the bucket may have keys now. Preview the change again.');
-      const {waits_for: obstacle} = await order('settings.change', {changes, unused, by: login?.user ?? 'web console', wait: true});
+      const marks = await indexRepairMarks(subject);
+      const {waits_for: obstacle} = await order('settings.change', {changes: [...changes, ...marks], unused, by: login?.user ?? 'web console', wait: true});
       if (subject === editor) $('bucket-form').reset();
       Object.assign(subject, {seen: undefined, isOvertaken: false, asked: null});
-      return obstacle ? `The change is committed, and waits for ${obstacle}.` : 'The change is committed.';
+      return (obstacle ? `The change is committed, and waits for ${obstacle}.` : 'The change is committed.') +
+        (marks.length === 0 ? '' : ` To update the index entries, run: eddyctl index repair --bucket ${shellQuoted(bytesOf(subject.bucket))}`);
     } finally {
       await Promise.all([describeBucket(subject), lookAtSettings()]);
       subject.plan = null;

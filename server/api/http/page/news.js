@@ -48,7 +48,7 @@ function notice(before, status) {
   noticed.splice(0, noticed.length - 100);
 }
 
-const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets', 'record/restores': 'the list of restores', 'record/loss_list': 'the list of removed nodes', 'record/lost_zones': 'the list of lost zones'}[name] ?? name.replace(/\/(.*)/s, (_, own) => ` ${readable(bytesOf(own))}`));
+const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets', 'record/restores': 'the list of restores', 'record/index_repairs': 'the list of index repairs', 'record/loss_list': 'the list of removed nodes', 'record/lost_zones': 'the list of lost zones'}[name] ?? name.replace(/\/(.*)/s, (_, own) => ` ${readable(bytesOf(own))}`));
 // The nodes add replicas_before to a change that moves data, and the others to one of a table.
 const isInternalSetting = (name) => ['replicas_before', 'table_ids', 'default_undo_hours'].includes(name);
 
