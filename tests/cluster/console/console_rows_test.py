@@ -319,6 +319,29 @@ class RangeFailureTest(DataCase):
         page.shows("#found .wrong", "not responding")
         self.assertEqual((self.column(2), page.run("$('row-range').prefix.value")), ([], "1"))
 
+    def test_lists_can_be_read_from_one_replica_and_return_with_their_node(self):
+        cluster = self.enterContext(Cluster(3))
+        n1, *others = cluster.nodes
+        put(n1, "inbox", {"key": "ann", "value": "own"}, {"key": "ann", "sort": "1", "value": "mail"})
+        page = self.page = self.enterContext(Console(origin(n1), width=390, height=844))
+        self.list_rows("inbox", "ann")
+        n1.kill()
+        page.submit("row-range", prefix="1")
+        page.shows("#found .wrong", "not responding")
+        n1.restart()
+        page.shows("#found", "1 row.")
+
+        page.shows("#verdict", "Safe")
+        for node in others:
+            node.kill()
+        page.wait("document.querySelectorAll('#members .gone').length === 2", "the failures")
+        for button, found in (("#find-rows", "1 row."), ("#find-prefix", "1 key")):
+            self.press(button)
+            page.snapshot("too-few-" + button[1:], "#keys")
+            self.press("#found button", "Read from one replica")
+            page.shows("#found", found)
+            page.shows("#found .wrong", "may be incomplete")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -12,12 +12,17 @@ let listing = null;
 const listAddress = (bucket, prefix) => addressOf('keys', {bucket, prefix});
 const focusLink = (address) => [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address)?.focus();
 
+// A list that lacks replicas can be read with R = 1, as the node's error advises.
+const lacksReplicas = (error, r) => error?.status === 503 && r === undefined;
+const kReadFromOne = 'Read from one replica';
+const fromOneReplica = () => h('p', {class: 'wrong'}, 'Read with R = 1, so this list may be incomplete or out of date.');
+
 function continueListing(list) {
   return act(list, () => list === listing && showListing(), async () => {
     const {bucket, prefix, keys} = list;
     const wanted = keys.size + kKeysPerSearch;
     for (let pages = 0; pages < kPagesPerSearch && list.after !== undefined && keys.size < wanted && list === listing; ++pages) {
-      const page = await ask(keyPath({bucket}, {limit: wanted - keys.size, prefix: prefix || undefined, after: list.after || undefined}));
+      const page = await ask(keyPath({bucket}, {limit: wanted - keys.size, prefix: prefix || undefined, after: list.after || undefined, r: list.r}));
       for (const each of page.keys) keys.set(bytesIn(each, 'key'), each);
       list.after = page.next;
     }
@@ -26,15 +31,16 @@ function continueListing(list) {
 
 function showListing() {
   if (!listing?.isShown) return;
-  const {bucket, prefix, keys, after, busy, error} = listing;
+  const {bucket, prefix, keys, after, r, busy, error} = listing;
   const found = `${plural(keys.size, 'key')}${prefix && ` with the prefix ${readable(prefix)}`} in bucket ${readable(bucket)}`;
   $('found').removeAttribute('aria-busy');
   patch($('found'), h('div', {class: 'read all', 'data-key': 'list'},
     h('ul', {class: 'list'}, [...keys].map(([key, each]) => h('li', {}, keyLink({bucket, key}),
       h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
-    error && whyNot(error),
+    error ? whyNot(error) : r && fromOneReplica(),
     h('p', {class: 'line'}, h('span', {}, busy ? 'Searching…' : error ? '' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
-      after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))})),
+      after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))}),
+      lacksReplicas(error, r) && action(kReadFromOne, () => continueListing(Object.assign(listing, {r: 1})))),
     !busy && !error && h('small', {}, 'A key that has only rows is not listed.')));
 }
 

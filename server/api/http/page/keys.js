@@ -125,7 +125,9 @@ function forgetPlace() {
 // The error of the user's own request stays.
 function lookUpAfterSilence() {
   const subject = opened;
-  if (seen.silentSince || !(subject?.unread instanceof Silence)) return;
+  if (seen.silentSince) return;
+  if (listing?.isShown && listing.error instanceof Silence) return listing.kind ? openRange(listing.kind, listing.view) : continueListing(listing);
+  if (!(subject?.unread instanceof Silence)) return;
   return act(subject, showKey, () => lookUp(subject, subject.journey));
 }
 

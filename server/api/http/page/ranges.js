@@ -1,6 +1,6 @@
 // ---- One page of a range, which has the rows of a key or the keys that an index finds
 //
-// A range's view is {bucket, rows: KEY} or {bucket, index: NAME}, with its bounds, `reverse`, and either the cursor
+// A range's view is {bucket, rows: KEY} or {bucket, index: NAME}, with its bounds, `reverse`, `r`, and either the cursor
 // `after` or `before`. A `kind` of range has these members:
 //   path(view, query)  of the request, or null if the user has yet to say what to find
 //   read(view, reply)  {entries, next}; an entry has the `name` and `siblings` of a key or row
@@ -12,7 +12,7 @@ const kBounds = ['term', 'prefix', 'from', 'to'];
 
 const boundsOf = (view) => Object.fromEntries(kBounds.map((name) => [name, view[name] || undefined]));
 const rangeAddress = (view, cursor = {}) =>
-  addressOf('keys', {bucket: view.bucket, rows: view.rows, index: view.index, ...boundsOf(view), reverse: view.reverse, ...cursor});
+  addressOf('keys', {bucket: view.bucket, rows: view.rows, index: view.index, ...boundsOf(view), reverse: view.reverse, r: view.r, ...cursor});
 
 // Returns {entries, previous, next, shortfall}. `previous` and `next` are the cursors of the neighbouring pages, if any.
 // A node also ends a reply at a limit of time, so an empty reply is continued.
@@ -22,7 +22,7 @@ async function readRange(kind, view) {
   let part = {entries: [], next: view.before ?? view.after};
   let reply;
   for (let replies = 0; replies === 0 || (replies < kPagesPerSearch && part.entries.length === 0 && part.next !== undefined); ++replies) {
-    const path = kind.path(view, {...boundsOf(view), reverse, after: part.next, limit: kEntriesPerPage});
+    const path = kind.path(view, {...boundsOf(view), reverse, r: view.r, after: part.next, limit: kEntriesPerPage});
     if (path === null) return null;
     reply = await ask(path, undefined, 20000);
     part = kind.read(view, reply);
@@ -73,7 +73,9 @@ function showRange(list) {
   else $('found').removeAttribute('aria-busy');
   patch($('found'), h('div', {class: 'range', 'data-key': rangeAddress(view)},
     h('h3', {}, kind.heading(view), ` in bucket ${readable(view.bucket)}`), kind.forms(list),
-    error ? [whyNot(error), h('p', {}, action('Try again', () => openView('keys')))] : page && [
+    error ? [whyNot(error), h('p', {class: 'line'}, action('Try again', () => openView('keys')),
+      lacksReplicas(error, view.r) && action(kReadFromOne, () => go(rangeAddress({...view, r: '1'}, {after: view.after, before: view.before}))))] : page && [
+      view.r === '1' && fromOneReplica(),
       page.shortfall && h('p', {class: 'wrong'}, `${page.shortfall}, so this page may be incomplete or out of date.`),
       page.entries.length > 0 && table([...kind.columns, ['Value', 'name'], ['Size', 'n']], page.entries.map((entry) => [...kind.cells(entry), ...valueCells(entry)])),
       showPager(list)]));
