@@ -31,8 +31,8 @@ http {{
 @unittest.skipUnless(NGINX, "nginx is not installed")
 class ProxyTest(unittest.TestCase):
     def setUp(self):
-        cluster = self.cluster = self.enterContext(Cluster(2))
-        self.n1, self.n2 = cluster.nodes
+        cluster = self.cluster = self.enterContext(Cluster(3))
+        self.n1, self.n2, _ = cluster.nodes
         host, folder = cluster.host(9), os.path.join(cluster.folder, "proxy")
         os.mkdir(folder)
         for words in (("ca",), ("node", "proxy", "--host", host)):
