@@ -238,7 +238,8 @@ class DataBrowserTest(DataCase):
         page = self.page
         for key, shown in ((b"two\nlines", r"two\nlines"), (b"\xff", r"\xff")):
             name = base64.b64encode(key).decode()
-            put(self.n1, "odd", {"key_base64": name, "sort_base64": name, "value": "wanted"}, {"key_base64": name, "sort": "a", "value": "other"})
+            put(self.n1, "odd", {"key_base64": name, "sort_base64": name, "value": "wanted"},
+                {"key_base64": name, "sort": "a", "value": "other"})
             page.run("void go('#keys?%s')" % urllib.parse.urlencode({"bucket": "odd", "rows": key, "prefix": key}))
             page.submit("row-range", reverse=True)
             self.assertEqual((self.column(2), page.run("$('find').key.value")), (["wanted"], shown))

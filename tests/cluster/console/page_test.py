@@ -48,7 +48,8 @@ def search(page, bucket, prefix):
 
 
 def row(name):
-    return "([...document.querySelectorAll('#members tr')].find((row) => row.querySelector('th').innerText.trim() === '%s')?.innerText ?? '')" % name
+    return ("([...document.querySelectorAll('#members tr')]"
+            ".find((row) => row.querySelector('th').innerText.trim() === '%s')?.innerText ?? '')" % name)
 
 
 @unittest.skipUnless(find_chromium(), "there is no Chromium: ./dev setup installs it")
@@ -108,7 +109,8 @@ class PageTest(unittest.TestCase):
         self.assertEqual(self.n2.put(markup, "<script>alert(1)</script>"), OK)
         page = self.open(width=390, height=844, dark=True)
         page.run("document.getElementById('find').requestSubmit()")
-        page.wait("[...document.querySelectorAll('#found .key')].some((key) => key.innerText === %s)" % json.dumps(markup), "the list of keys")
+        page.wait("[...document.querySelectorAll('#found .key')].some((key) => key.innerText === %s)" % json.dumps(markup),
+                  "the list of keys")
         page.run("[...document.querySelectorAll('#found .key')].find((key) => key.innerText === %s).click()" % json.dumps(markup))
         page.wait("document.querySelector('#found pre')?.innerText === '<script>alert(1)</script>'", "the value")
         self.assertIn("All replicas agree", page.text("#found"))
@@ -316,7 +318,8 @@ class GuardedPageTest(unittest.TestCase):
             folder = os.path.join(cluster.folder, "certificates")
             os.mkdir(folder)
             for words in (("ca",), ("node", node.name, "--host", node.address)):
-                subprocess.run((EDDYCTL, "cert", *words, "--of", cluster.name, "--dir", folder), check=True, capture_output=True, timeout=60)
+                subprocess.run((EDDYCTL, "cert", *words, "--of", cluster.name, "--dir", folder),
+                               check=True, capture_output=True, timeout=60)
             authority = os.path.join(folder, "ca.crt")
             node.environment = {"EDDY_TLS_CA": authority, "EDDY_TLS_CERTIFICATE": os.path.join(folder, node.name + ".crt"),
                                 "EDDY_TLS_KEY": os.path.join(folder, node.name + ".key"), "EDDY_TLS_CLIENTS": "require"}
@@ -349,7 +352,7 @@ class GuardedPageTest(unittest.TestCase):
                 for password, then in (("guess", "document.getElementById('who-wrong').innerText !== ''"),
                                        ("secret", "!document.getElementById('who').open")):
                     page.run("document.getElementById('who').open || openLogin()")
-                    page.run("document.querySelector('#who-form').user.value = 'ann'; document.querySelector('#who-form').password.value = '%s'" % password)
+                    page.run("$('who-form').user.value = 'ann'; $('who-form').password.value = '%s'" % password)
                     picture(page, "login")
                     page.run("document.querySelector('#who-form').requestSubmit()")
                     page.wait(then, "what comes of the password " + password)
