@@ -38,7 +38,7 @@ function showListing() {
     h('ul', {class: 'list'}, [...keys].map(([key, each]) => h('li', {}, keyLink({bucket, key}),
       h('small', {}, `${each.siblings > 1 ? `${each.siblings} siblings, ` : ''}${bytes(each.bytes)}`)))),
     error ? whyNot(error) : r && fromOneReplica(),
-    h('p', {class: 'line'}, h('span', {}, busy ? 'Searching…' : error ? '' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
+    h('p', {class: 'line'}, !error && h('span', {}, busy ? 'Searching…' : after === undefined ? `${found}.` : `${found} so far, in hash order.`),
       after !== undefined && action(error ? 'Try again' : 'Find more', () => continueListing(listing), {id: 'find-more', 'aria-disabled': String(Boolean(busy))}),
       lacksReplicas(error, r) && action(kReadFromOne, () => continueListing(Object.assign(listing, {r: 1})))),
     !busy && !error && h('small', {}, 'A key that has only rows is not listed.')));
