@@ -11,7 +11,7 @@ function indexHelp({view, indexes}) {
   if (indexes?.length === 0) {
     return ['This bucket has no indexes. Add them in ', linkTo(settingsAddress(view.bucket), {}, 'its settings'), '.'];
   }
-  return [indexes && `This bucket has ${listed(indexes.map(({name, isOrdered}) => name + (isOrdered ? ' (ordered)' : '')))}. `,
+  return [indexes && `Indexes of this bucket: ${listed(indexes.map(({name, isOrdered}) => name + (isOrdered ? ' (ordered)' : '')))}. `,
     'Every index finds an exact term. An ordered index also finds a prefix or a range of terms.'];
 }
 
