@@ -9,6 +9,7 @@ import unittest
 import urllib.parse
 
 from console import Console, origin, selected
+from console_dynamo_test import FAULTS, NO_ANTI_ENTROPY
 from console_work_test import ConsoleCase, needs_chromium
 from harness import HTTP, OK, Cluster
 
@@ -205,6 +206,7 @@ class DataBrowserTest(DataCase):
         self.page.submit("find", bucket="latest", key="ann")
         self.page.submit("write", value="new", quorum="3")
         self.assertEqual([(each["value"], each["index"]) for each in siblings(self.n2, "latest", key="ann")], [("new", {"tag": ["won"]})])
+        self.assertNotIn("reads its copy", self.page.text("#found .journey"))
 
     def test_a_linearizable_row_is_not_written_over_a_change_that_the_page_has_not_read(self):
         page = self.page
@@ -232,6 +234,18 @@ class DataBrowserTest(DataCase):
             self.press("#all-rows")
             self.assertEqual(self.column(1), [key])
 
+    def test_the_forms_keep_names_that_a_text_field_cannot_hold(self):
+        page = self.page
+        for key, shown in ((b"two\nlines", r"two\nlines"), (b"\xff", r"\xff")):
+            name = base64.b64encode(key).decode()
+            put(self.n1, "odd", {"key_base64": name, "sort_base64": name, "value": "wanted"},
+                {"key_base64": name, "sort": "a", "value": "other"})
+            page.run("void go('#keys?%s')" % urllib.parse.urlencode({"bucket": "odd", "rows": key, "prefix": key}))
+            page.submit("row-range", reverse=True)
+            self.assertEqual((self.column(2), page.run("$('find').key.value")), (["wanted"], shown))
+            self.press("#find-rows")
+            self.assertEqual(self.column(2), ["other", "wanted"])
+
     def test_counters_sets_and_maps_are_shown_and_not_overwritten(self):
         page = self.page
         for key, command, kind, shown in (("visits", ["INCRBY", 7], "counter", ["7"]),
@@ -248,6 +262,41 @@ class DataBrowserTest(DataCase):
         self.assertEqual(self.column(2), ["3"])
         self.press("#found td a")
         page.shows("#found .of", "counter")
+
+
+@needs_chromium
+class UnreadMetadataTest(DataCase):
+    def test_a_write_keeps_the_metadata_of_a_key_that_the_page_has_not_read(self):
+        cluster = self.enterContext(Cluster(3, FAULTS, environment=NO_ANTI_ENTROPY))
+        n1, n2, _ = cluster.nodes
+        self.ctl(n1, "bucket", "create", "latest", "conflict=lww", "indexes=tag")
+        self.ctl(n1, "user", "set", "writer", "--", "on", "allkeys", "+@write", ">secret")
+        cluster.wait_for_settings()
+        kept = {"metadata": {"owner": "ann"}, "index": {"tag": ["a"]}}
+        put(n1, "latest", {"key": "ann", "value": "old"})
+        page = self.page = self.enterContext(Console(origin(n1), width=390, height=844))
+
+        def stored():
+            newest = max(siblings(n2, "latest", key="ann"), key=lambda each: each["written_ms"])
+            return {member: newest[member] for member in ("value", *kept) if member in newest}
+
+        page.submit("cut", one="n1", other="n3", relay=False)
+        page.shows(".matrix", "no link")
+        put(n1, "latest", {"key": "ann", "value": "newer", "w": 2, **kept})
+        page.submit("find", bucket="latest", key="ann")
+        page.shows("#found .read", "has not read the key")
+        page.submit("write", value="newest")
+        self.assertEqual(stored(), {"value": "newest", **kept})
+
+        page.run("openLogin()")
+        page.submit("who-form", user="writer", password="secret")
+        page.shows("#found .read", "Permission denied")
+        page.submit("write", value="blind")
+        page.shows("#found .wrong", "Nothing was written")
+        page.snapshot("metadata-unread", "#keys")
+        self.assertEqual(stored(), {"value": "newest", **kept})
+        page.submit("write", metadata="{}")
+        self.assertEqual(stored(), {"value": "blind"})
 
 
 @needs_chromium
@@ -270,6 +319,29 @@ class RangeFailureTest(DataCase):
         page.submit("row-range", prefix="1")
         page.shows("#found .wrong", "not responding")
         self.assertEqual((self.column(2), page.run("$('row-range').prefix.value")), ([], "1"))
+
+    def test_lists_can_be_read_from_one_replica_and_return_with_their_node(self):
+        cluster = self.enterContext(Cluster(3))
+        n1, *others = cluster.nodes
+        put(n1, "inbox", {"key": "ann", "value": "own"}, {"key": "ann", "sort": "1", "value": "mail"})
+        page = self.page = self.enterContext(Console(origin(n1), width=390, height=844))
+        self.list_rows("inbox", "ann")
+        n1.kill()
+        page.submit("row-range", prefix="1")
+        page.shows("#found .wrong", "not responding")
+        n1.restart()
+        page.shows("#found", "1 row.")
+
+        page.shows("#verdict", "Safe")
+        for node in others:
+            node.kill()
+        page.wait("document.querySelectorAll('#members .gone').length === 2", "the failures")
+        for button, found in (("#find-rows", "1 row."), ("#find-prefix", "1 key")):
+            self.press(button)
+            page.snapshot("too-few-" + button[1:], "#keys")
+            self.press("#found button", "Read from one replica")
+            page.shows("#found", found)
+            page.shows("#found .wrong", "may be incomplete")
 
 
 if __name__ == "__main__":
