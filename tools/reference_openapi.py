@@ -20,7 +20,7 @@ def array(items: str) -> str:
 
 # By "argument" or "call argument", because a node lists only the names. An argument that is missing here accepts any JSON.
 ARGUMENT_SCHEMAS = {
-    **dict.fromkeys(["by", "digest", "id", "kind", "level", "node", "order", "since"], STRING),
+    **dict.fromkeys(["by", "digest", "id", "kind", "level", "node", "order", "rows", "since"], STRING),
     **dict.fromkeys(["bucket_base64", "cursor", "key_base64", "prefix_base64"], BYTES),
     **dict.fromkeys(["after_ms", "clock_offset_ms", "end", "least", "most", "ms", "partition", "replicas", "wait_ms"], INTEGER),
     **dict.fromkeys(["disk_full", "hot_keys", "passwords", "plan", "staged", "wait"], BOOLEAN),

@@ -1540,6 +1540,7 @@ paths:
         - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
         - {name: "key_base64", in: query, schema: {type: string, format: byte}}
         - {name: "prefix_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "rows", in: query, schema: {type: string}}
         - {name: "since", in: query, schema: {type: string}}
         - {name: "wait_ms", in: query, schema: {type: integer, format: int64}}
       responses:
