@@ -12,7 +12,7 @@ eddy_library(eddy_node
           moves/epoch_fence.cc moves/move_notices.cc moves/partition_mover.cc moves/whole_ring_move.cc
           quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
           quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
-          quorum/copy_count.cc quorum/write_context.cc quorum/writes.cc
+          quorum/write_context.cc quorum/writes.cc
           routing/bucket.cc routing/bucket_regions.cc routing/coordinator_choice.cc routing/forward_op.cc routing/lost_data.cc
           routing/parked_requests.cc routing/read_choice.cc routing/restore_locks.cc routing/staleness.cc routing/staleness_target.cc
           routing/topology.cc
@@ -40,7 +40,7 @@ eddy_library(eddy_node
           features/leaders/batch_journal.cc features/leaders/command_ids.cc features/leaders/confirmations.cc
           features/leaders/crash_recovery.cc features/leaders/hang_detector.cc features/leaders/leader_choice.cc
           features/leaders/leader_path.cc features/leaders/leadership.cc features/leaders/outcome_op.cc features/leaders/receipts.cc
-          features/leaders/full_replicas.cc features/leaders/recent_moves.cc features/leaders/resender.cc
+          features/leaders/copy_count.cc features/leaders/full_replicas.cc features/leaders/recent_moves.cc features/leaders/resender.cc
           features/leaders/rollback_op.cc features/leaders/write_lanes.cc features/leaders/write_router.cc
           features/listing/chunk_page.cc features/listing/dropped_rows.cc features/listing/item_list.cc features/listing/key_count.cc
           features/listing/key_list.cc features/listing/range_page.cc features/listing/row_list.cc routing/row_rules.cc

@@ -12,6 +12,7 @@
 
 #include "node/features/commands/commit/elect_op.h"
 #include "node/features/commands/digest_read.h"
+#include "node/features/leaders/copy_count.h"
 #include "node/features/leaders/outcome_op.h"
 #include "node/features/leaders/rollback_op.h"
 #include "node/features/listing/range_page.h"
@@ -19,7 +20,6 @@
 #include "node/features/log/cold_read.h"
 #include "node/operation.h"
 #include "node/operation_table.h"
-#include "node/quorum/copy_count.h"
 #include "node/quorum/get_op.h"
 #include "node/quorum/put_op.h"
 #include "node/quorum/quorum_services.h"

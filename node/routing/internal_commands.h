@@ -13,7 +13,8 @@ inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // changes. A wire::ListAction::Step and its listing may follow, and the result is a ListingReply.
 inline constexpr std::string_view kAwaitApplyCommand = "EDDY.APPLIED";
 
-// A read that counts the replicas which have all earlier writes (node/quorum/copy_count.h).
+// A read that counts the replicas which have all earlier writes
+// (node/features/leaders/copy_count.h).
 inline constexpr std::string_view kCopiesCommand = "EDDY.COPIES";
 
 // Tells the leader of a key that a chunk was restored without it, so its index is out of date.

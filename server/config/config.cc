@@ -216,7 +216,9 @@ Field MetadataField(std::string_view key, std::optional<bool>* target) {
             if (value) *target = value;
             return value.has_value();
           },
-          [target]() -> nlohmann::ordered_json { return target->value_or(true); }};
+          [target]() -> nlohmann::ordered_json {
+            return *target ? nlohmann::ordered_json(**target) : nlohmann::ordered_json();
+          }};
 }
 
 Field IndexesField(std::string_view key, std::map<std::string, bool, std::less<>>* target) {

@@ -209,8 +209,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Keeps replaced and deleted values for the cluster-wide setting undo_hours, so that a later "
      "backup can be restored to any second of that time."},
     {kBucketSection, "metadata",
-     "Whether each value keeps its Content-Type and up to 2 KB of X-Eddy-Meta-* headers. If it "
-     "is given as true, equal values with different metadata are also different siblings."},
+     "Each value keeps its Content-Type and up to 2 KB of X-Eddy-Meta-* headers, unless this is "
+     "false. If it is true, equal values with different metadata are also different siblings."},
     {kBucketSection, "indexes",
      "The indexes by which keys can be looked up. One with :ordered also finds ranges of terms."},
 });

@@ -21,7 +21,8 @@ namespace {
 constexpr size_t kFirstScheduleEntries = 16 * 1024;
 
 BucketTally::Row CensusRowOf(std::string_view key, std::string_view record) {
-  const bool is_chunk = !ChunkIn(key).empty();
+  // Like a chunk, an index entry takes space but is no key.
+  const bool is_chunk = !ChunkIn(key).empty() || IsEntryRecord(key);
   return {.token = TokenOfKey(key),
           .is_chunk = is_chunk,
           .bytes = record.empty() ? 0 : key.size() + record.size(),
@@ -326,7 +327,7 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
     const std::optional<size_t> bucket = BucketOf(key);
     Count(&recount_->counts, key, bucket, {}, row);
     Schedule(key, row, bucket, died_at);
-    if (row.is_chunk) NoteLateChunk(key);
+    if (!ChunkIn(key).empty()) NoteLateChunk(key);
   };
   for (const ScannedRow& row : feed.rows) {
     if (!row.record) recount_->counts.directory().NoteUnreadableRow();

@@ -7,6 +7,7 @@ from collections import namedtuple
 
 import transactions
 from deployment import STANDALONE_DATABASE, RespError, wait_until
+from rows import Inbox
 from tables import Table
 from values import MODELS, YEAR_2100_MS, Plain, Step
 
@@ -30,6 +31,7 @@ BUCKETS = {
     "tuned": {"n": 2, "r": 1, "w": 2, "pr": 1, "pw": 1, "sloppy": False, "durability": "os", "reap_minutes": 600, "siblings_max": 5},
     "fresh": {"n": 3, "w": 3, "staleness": "99% @ 10ms"},
     "pages": {"n": 3, "w_zones": 2, "metadata": True},
+    "inbox": {"indexes": "sender"},
     "archive": {"closed": True},
 }
 # What buckets get with a second region, us (regions.py).
@@ -133,6 +135,7 @@ class DataSet:
         self.buckets = copy.deepcopy(BUCKETS)
         self.values = []
         self.tables = []
+        self.inbox = Inbox()
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0
         self.verifications = 0
@@ -182,6 +185,8 @@ class DataSet:
         values, self.values = self.values, []
         self.add(deployment, values)
         self.add_tables(deployment)
+        with deployment.http() as client:
+            self.inbox.add(client, 10)
         transactions.finish(deployment, self)
         self.close_buckets(deployment)
 

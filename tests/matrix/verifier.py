@@ -34,8 +34,10 @@ def verify(deployment, data, degraded=False):
         with deployment.http(first) as client:
             for table in data.tables:
                 table.change(client)
+            data.inbox.change(client)
         deployment.wait_for_regions()
-        require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second))
+        require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second)
+                     + read_rows(deployment, data, second))
 
 
 def verify_reads(deployment, data):
@@ -48,7 +50,7 @@ def verify_reads(deployment, data):
                      + read_by_native(deployment, data, third) + list_keys(deployment, data, first, second, third)
                      + check_buckets(deployment, data, third) + check_users(deployment, second)
                      + check_stream_rights(deployment, data, second) + check_functions(deployment, data, first)
-                     + read_tables(deployment, data, third))
+                     + read_tables(deployment, data, third) + read_rows(deployment, data, third))
 
 
 def require_none(problems):
@@ -125,6 +127,12 @@ def compare_siblings(value, protocol, siblings):
 
 def path_of(bucket, key):
     return f"/kv/{quoted(bucket)}/{quoted(key)}"
+
+
+def read_rows(deployment, data, node):
+    with deployment.http(node) as client:
+        return [problem for what, found, expected in data.inbox.comparisons(client)
+                for problem in compare(f"{what} through {node.name}", found, expected)]
 
 
 def read_by_http(deployment, data, node):

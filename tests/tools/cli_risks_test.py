@@ -18,7 +18,7 @@ COMMANDS = {
             "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set, table set, upgrade finish",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
-    "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
+    "changes only the keys, users or files that it names": "put, del, command, txn, user drop, cert rotate, debug bundle, user key add, "
                                                            "user key remove, table import, table export, backup pin, backup unpin",
     "runs unattended, and removes only the backups that its retention flags leave out": "backup run",
     "writes only its own test keys": "bench",
@@ -29,14 +29,14 @@ COMMANDS = {
                 "repair status, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
                 "siblings top, export, backup create, backup list, backup verify, backup keygen, inspect, faults show, shell, completion, "
                 "man, version, help, table list, table show, table get, table query, table reindex, table tail, user key list, "
-                "leader list, leader move, leader avoid, leader reset, upgrade status, upgrade hold",
+                "leader list, leader move, leader avoid, leader reset, upgrade status, upgrade hold, rows, find, index repair",
 }
 PROPERTIES = {
     "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",
     "asks before it is set to false": "point_in_time",
     "is refused while the bucket has keys": "consistency",
     "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
-    "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, w_zones, sloppy, siblings_max, closed",
+    "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, w_zones, sloppy, siblings_max, closed, indexes",
     "harmless": "r, pr, staleness, home, failover, reap_minutes, metadata",
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.

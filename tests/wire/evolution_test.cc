@@ -82,7 +82,8 @@ TEST(Evolution, AnActionOfANewerVersionIsRefusedAndTheRequestCanBeAnswered) {
   FlatBufferBuilder builder;
   const auto action = flat::CreateGetAction(builder).Union();
   const ExactCopy payload =
-      RequestPayload(&builder, "bucket", "key", static_cast<flat::Action>(9), action);
+      RequestPayload(&builder, "bucket", "key",
+                     static_cast<flat::Action>(static_cast<int>(flat::Action::MAX) + 1), action);
   RequestId id;
   EXPECT_EQ(CodeOf(DecodeClientRequest(payload.view(), &id)), Code::kUnsupported);
   EXPECT_EQ(id, (RequestId{7, 8}));

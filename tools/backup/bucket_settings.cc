@@ -44,7 +44,7 @@ BucketSettings::Values BuiltInProperties() {
           {"siblings_max", "100"},
           {"bytes_max", R"("0")"},
           {"closed", "false"},
-          {"metadata", "false"},
+          {"indexes", R"("")"},
           {"staleness", R"("off")"},
           {"regions", R"("")"},
           {"home", R"("")"},
@@ -309,6 +309,14 @@ Result<BucketSettings> BucketSettings::Decode(std::string_view text) {
     settings.defaults_ = FromObject(object.at("defaults"));
     for (const Json& bucket : object.at("buckets")) {
       settings.named_[bucket.at("name").get<std::string>()] = FromObject(bucket.at("settings"));
+    }
+    // Before there were indexes, metadata=false only meant that nobody had set the property.
+    if (!settings.defaults_.contains("indexes")) {
+      const auto is_unset = [](const auto& each) {
+        return each.first == "metadata" && each.second == "false";
+      };
+      std::erase_if(settings.defaults_, is_unset);
+      for (auto& [name, values] : settings.named_) std::erase_if(values, is_unset);
     }
     return settings;
   } catch (const Json::exception&) {

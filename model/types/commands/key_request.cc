@@ -6,6 +6,7 @@
 #include "base/text/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "model/types/run.h"
 
 namespace eddy::types {
 

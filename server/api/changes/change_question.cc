@@ -35,7 +35,8 @@ uint64_t NumberIn(const Json& object, const char* name) {
 
 bool FlagIn(const Json& object, const char* name) {
   const auto found = object.find(name);
-  return found != object.end() && found->is_boolean() && found->get<bool>();
+  // A query string carries it as text.
+  return found != object.end() && (*found == true || *found == "true");
 }
 
 Result<storage::ChangesWanted> WantedIn(const Json& object) {

@@ -10,6 +10,7 @@
 #include "base/text/base64.h"
 #include "base/text/text.h"
 #include "model/types/commands/key_request.h"
+#include "server/insight/keys/collection_json.h"
 
 namespace eddy::insight {
 

@@ -1,5 +1,5 @@
 // Sessions, transactions, followers and replicas of libeddy, against the real nodes in EDDY_NODE,
-// whose bucket `bank` is linearizable, whose bucket `pages` keeps metadata, and whose bucket
+// whose bucket `bank` is linearizable, whose bucket `bare` keeps no metadata, and whose bucket
 // `inbox` has the index `from`.
 // tests/cluster/clients/library_test.py runs it.
 #include <sys/wait.h>
@@ -142,7 +142,7 @@ TEST_F(Library, AValueKeepsItsMetadataThroughAnUpdate) {
   EXPECT_EQ(TextsOf(read), Texts{"merged"});
   EXPECT_EQ(read.content_type(), "text/plain");
   EXPECT_EQ(read.metadata(), (Metadata{{"owner", "ann"}}));
-  put.bucket = "default";
+  put.bucket = "bare";
   EXPECT_THAT(client_.Do(put).error(), HasSubstr("metadata=true"));
   put.content_type = "a\r\nb: c";
   EXPECT_THAT(client_.Do(put).error(), HasSubstr("control characters"));

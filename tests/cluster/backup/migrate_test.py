@@ -387,9 +387,10 @@ class RiakTest(Importing):
         Riak.buckets = {"described": {"k": siblings(b"Content-Type: text/plain\r\nX-Riak-Meta-Owner: J\xc3\xbcrgen", b"Content-Type: text/css"),
                                       "too much": siblings(b"X-Riak-Meta-Notes: " + b"x" * 3000)}}
         url = self.serve()
-        self.assertIn("metadata=true", self.import_from(url, "--into", "plain")["warnings"][0])
-        self.assertEqual(self.node.ctl("bucket", "create", "described", "metadata=true").returncode, harness.OK)
+        for bucket, keeps in (("plain", "false"), ("described", "true")):
+            self.assertEqual(self.node.ctl("bucket", "create", bucket, f"metadata={keeps}").returncode, harness.OK)
         self.cluster.wait_for_settings()
+        self.assertIn("metadata=true", self.import_from(url, "--into", "plain")["warnings"][0])
         self.assertEqual(self.import_from(url, code=harness.PARTIAL)["stored"], 1)
         shown = json.loads(self.node.ctl("get", "--bucket", "described", "k", "--all", "--json").stdout)["siblings"]
         self.assertEqual({each["content_type"]: each.get("metadata") for each in shown}, {"text/plain": {"owner": "Jürgen"}, "text/css": None})

@@ -16,6 +16,7 @@ import harness
 BUILD = sys.argv.pop(1)
 ROOT = os.environ["EDDY_ROOT"]
 EXAMPLES = os.path.join(ROOT, "client", "examples")
+OLD_STANDARD = "-DCMAKE_CXX_STANDARD=17"  # which the library's target has to raise
 
 
 def run(*words, **options):
@@ -34,7 +35,7 @@ class LibraryTest(unittest.TestCase):
         cls.programs = os.path.join(folder.name, "programs")
         for component in ("library", "development"):
             run("cmake", "--install", BUILD, "--prefix", cls.prefix, "--component", component)
-        run("cmake", "-S", EXAMPLES, "-B", cls.programs, "-G", "Ninja", "-DCMAKE_PREFIX_PATH=" + cls.prefix)
+        run("cmake", "-S", EXAMPLES, "-B", cls.programs, "-G", "Ninja", "-DCMAKE_PREFIX_PATH=" + cls.prefix, OLD_STANDARD)
         run("cmake", "--build", cls.programs)
         cls.cluster = harness.Cluster()
         cls.addClassCleanup(cls.cluster.close)
@@ -92,8 +93,9 @@ class LibraryTest(unittest.TestCase):
             harness.wait_until(lambda node=node: bucket.encode() in node.ctl("bucket", "list").stdout, "the bucket")
 
     def test_sessions_transactions_followers_and_replicas(self):
-        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
+        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "bare", "metadata=false").returncode, harness.OK)
         self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "inbox", "indexes=from").returncode, harness.OK)
+        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
         self.make_linearizable("bank")
         run(os.path.join(harness.BIN, "libeddy_cluster_test"), env={"EDDY_NODE": self.nodes})
 
@@ -175,7 +177,7 @@ class LibraryTest(unittest.TestCase):
         self.assertGreaterEqual(let_in + unanswered, 10)
 
     def test_the_cmake_target_brings_cpp20_and_still_suits_a_project_without_cpp(self):
-        # The examples select no standard, and do not compile with an older one.
+        # The examples do not compile with an older one.
         self.assertRegex(run("ninja", "-C", self.programs, "-t", "commands", "cart"), r"-std=\w+\+\+2[0a] ")
         with tempfile.TemporaryDirectory() as folder:
             with open(os.path.join(folder, "CMakeLists.txt"), "w", encoding="utf-8") as page:
@@ -208,7 +210,7 @@ add_executable(shop %s/cart.cc)
 target_link_libraries(shop PRIVATE eddy::eddy)
 """ % EXAMPLES)
             build = os.path.join(folder, "build")
-            run("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DFETCHCONTENT_SOURCE_DIR_EDDY=" + ROOT)
+            run("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DFETCHCONTENT_SOURCE_DIR_EDDY=" + ROOT, OLD_STANDARD)
             steps = run("ninja", "-C", build, "-t", "commands", "shop")
         self.assertIn("libeddy.so", steps)
         self.assertRegex(steps, r"-std=\w+\+\+2[0a] .*cart\.cc")

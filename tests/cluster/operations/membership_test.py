@@ -152,7 +152,7 @@ class MembershipTest(unittest.TestCase):
             errors = pool.submit(write_until_removed, n4)
             try:
                 self.order(n1, "leave", "n4")
-                self.assertLessEqual(errors.result(SETTLE_SECONDS), {"CLUSTERDOWN", "LOADING"})
+                self.assertLessEqual(errors.result(SETTLE_SECONDS), {"CLUSTERDOWN", "LOADING", "EDDYREFUSED"})
             finally:
                 n4.kill()
 

@@ -4,6 +4,7 @@ import re
 import signal
 import unittest
 import urllib.request
+import uuid
 
 import harness
 from harness import RESP, STANDALONE, RespError, wait_until
@@ -13,10 +14,10 @@ from tracking_test import Caching
 LOGGED = "redis:0"
 
 
-def resent_by(node):
+def counter_of(node, name):
     """Asks this node alone, unlike `eddyctl status`."""
     with urllib.request.urlopen(f"http://{node.address}:{harness.HTTP}/metrics") as metrics:
-        return int(re.search(rb"^eddy_commands_resent_total (\d+)", metrics.read(), re.MULTILINE)[1])
+        return int(re.search(rf"^eddy_{name}_total (\d+)", metrics.read().decode(), re.MULTILINE)[1])
 
 
 class ClientLibrariesTest(unittest.TestCase):
@@ -33,18 +34,28 @@ class ClientLibrariesTest(unittest.TestCase):
     def connect(self, port):
         return self.enterContext(self.leader.resp(port))
 
+    def pause_followers(self, client):
+        """A new leader reads from a quorum at first, and so would refuse a write before it has begun."""
+        def reads_alone():
+            before = counter_of(self.leader, "log_quorum_reads")
+            client.ask("GET", uuid.uuid4().hex)
+            return counter_of(self.leader, "log_quorum_reads") == before
+
+        wait_until(reads_alone, "the leader to have all records")
+        for node in self.others:
+            node.signal(signal.SIGSTOP)
+
     def wait_for_replicas(self, client, count):
         wait_until(lambda: b"connected_slaves:%d" % count in client.ask("INFO", "replication"), f"{count} replicas")
 
     def test_a_write_that_outlasts_its_deadline_is_answered_when_the_log_has_decided_it(self):
         client = self.connect(STANDALONE)
         client.ask("SET", "visits", 1)
-        resent = resent_by(self.leader)
-        for node in self.others:
-            node.signal(signal.SIGSTOP)
+        resent = counter_of(self.leader, "commands_resent")
+        self.pause_followers(self.connect(STANDALONE))
         try:
             client.send("INCR", "visits")
-            wait_until(lambda: resent_by(self.leader) > resent, "the first try to fail")
+            wait_until(lambda: counter_of(self.leader, "commands_resent") > resent, "the first try to fail")
         finally:
             for node in self.others:
                 node.signal(signal.SIGCONT)
@@ -55,11 +66,10 @@ class ClientLibrariesTest(unittest.TestCase):
         client, sentinel = self.enterContext(Caching(self.leader, port=STANDALONE)), self.connect(STANDALONE)
         client.ask("SET", "tracked", 1)
         client.get(b"tracked")
-        for node in self.others:
-            node.signal(signal.SIGSTOP)
+        self.pause_followers(self.connect(STANDALONE))
         try:
             client.send("INCR", "tracked")
-            self.assertEqual(client.file.peek(1)[:1], b">")
+            self.assertRegex(client.file.peek(1), b"^>")
             with self.assertRaisesRegex(RespError, "^CLUSTERDOWN .*'ping'"):
                 wait_until(lambda: sentinel.ask("PING") != b"PONG", "the node to miss its majority")
         finally:

@@ -111,41 +111,41 @@ class LargeCollectionsTest(unittest.TestCase):
                             client.ask(*words)
 
                 # Moves, copies and what is made of others.
-                self.assertEqual(a.ask("RENAME", "set", "renamed"), b"OK")
-                self.assertEqual((b.ask("EXISTS", "set"), b.ask("SCARD", "renamed")), (0, MANY))
+                self.assertEqual(a.ask("RENAME", "set", "{set}2"), b"OK")
+                self.assertEqual((b.ask("EXISTS", "set"), b.ask("SCARD", "{set}2")), (0, MANY))
                 self.assertEqual(b.ask("COPY", "hash", "copied"), 1)
                 self.assertEqual(c.ask("HLEN", "copied"), MANY)
                 self.assertEqual(c.ask("RESTORE", "restored", 0, a.ask("DUMP", "zset")), b"OK")
                 self.assertEqual(a.ask("ZRANGE", "restored", -1, -1, "WITHSCORES"), [name(MANY - 1), b"%d" % (MANY - 1)])
-                a.ask("SADD", "few", name(1), name(2), "other")
-                self.assertEqual(sorted(b.ask("SINTER", "few", "renamed")), [name(1), name(2)])
-                self.assertEqual(b.ask("SDIFFSTORE", "rest", "renamed", "few"), MANY - 2)
-                self.assertEqual(a.ask("SCARD", "rest"), MANY - 2)
+                a.ask("SADD", "{set}few", name(1), name(2), "other")
+                self.assertEqual(sorted(b.ask("SINTER", "{set}few", "{set}2")), [name(1), name(2)])
+                self.assertEqual(b.ask("SDIFFSTORE", "{set}rest", "{set}2", "{set}few"), MANY - 2)
+                self.assertEqual(a.ask("SCARD", "{set}rest"), MANY - 2)
                 self.assertEqual(a.ask("SORT", "list", "DESC", "LIMIT", 0, 2), [b"%d" % (MANY - 1), b"%d" % (MANY - 2)])
 
                 # Programs see them, and change them.
                 script = "redis.call('SADD', KEYS[1], 'x'); redis.call('SREM', KEYS[1], ARGV[1]); return redis.call('SCARD', KEYS[1])"
-                self.assertEqual(c.ask("EVAL", script, 1, "renamed", name(7)), MANY)
+                self.assertEqual(c.ask("EVAL", script, 1, "{set}2", name(7)), MANY)
                 b.ask("MULTI")
                 b.ask("RPUSH", "list", "last")
                 b.ask("LPOP", "list")
                 b.ask("LLEN", "list")
                 self.assertEqual(b.ask("EXEC"), [MANY + 1, b"0", MANY])
-                self.assertEqual((a.ask("SISMEMBER", "renamed", name(7)), a.ask("LINDEX", "list", -1)), (0, b"last"))
+                self.assertEqual((a.ask("SISMEMBER", "{set}2", name(7)), a.ask("LINDEX", "list", -1)), (0, b"last"))
 
                 # They end as one.
-                self.assertEqual(a.ask("DEL", "renamed", "copied", "restored", "rest", "few"), 5)
+                self.assertEqual(a.ask("DEL", "{set}2", "copied", "restored", "{set}rest", "{set}few"), 5)
                 self.assertEqual(b.ask("SET", "hash", "text"), b"OK")
                 self.assertEqual(c.ask("GET", "hash"), b"text")
                 self.assertEqual(c.ask("DEL", "hash"), 1)
                 self.assertEqual(a.ask("PEXPIRE", "zset", 1), 1)
                 harness.wait_until(lambda: b.ask("EXISTS", "zset") == 0, "the sorted set to expire")
-                self.assertEqual((b.ask("HSET", "hash", "f", "v"), b.ask("ZADD", "zset", 1, "m"), b.ask("SADD", "renamed", "m")), (1, 1, 1))
+                self.assertEqual((b.ask("HSET", "hash", "f", "v"), b.ask("ZADD", "zset", 1, "m"), b.ask("SADD", "{set}2", "m")), (1, 1, 1))
                 for client in (a, b, c):
                     self.assertEqual(client.ask("HGETALL", "hash"), [b"f", b"v"])
                     self.assertEqual(client.ask("ZRANGE", "zset", 0, -1), [b"m"])
-                    self.assertEqual(client.ask("SMEMBERS", "renamed"), [b"m"])
-                    self.assertEqual(sorted(client.ask("KEYS", "*")), [b"hash", b"list", b"renamed", b"text", b"zset"])
+                    self.assertEqual(client.ask("SMEMBERS", "{set}2"), [b"m"])
+                    self.assertEqual(sorted(client.ask("KEYS", "*")), [b"hash", b"list", b"text", b"zset", b"{set}2"])
                 self.assertEqual(a.ask("FLUSHALL"), b"OK")
                 self.assertEqual((b.ask("DBSIZE"), b.ask("LLEN", "list")), (0, 0))
 

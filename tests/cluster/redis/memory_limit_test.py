@@ -142,8 +142,8 @@ class MemoryLimitTest(unittest.TestCase):
         with self.nodes(1) as nodes, nodes[0].resp() as client:
             client.ask("SET", "bits", VALUE)
             client.ask("SADD", "set", VALUE)
-            client.ask("BITOP", "XOR", "result", *["bits"] * 301)
-            self.assertEqual(client.ask("GET", "result"), VALUE)
+            client.ask("BITOP", "XOR", "{bits}result", *["bits"] * 301)
+            self.assertEqual(client.ask("GET", "{bits}result"), VALUE)
             self.assertEqual(client.ask("SUNION", *["set"] * 300), [VALUE])
 
     def test_a_huge_mget_is_streamed_and_no_message_lands_inside_it(self):

@@ -109,7 +109,7 @@ class RedisTools(unittest.TestCase):
     def test_a_command_takes_more_arguments_than_keys(self):
         many = ["k"] * 65_537
         self.assertEqual(self.client.ask("SADD", "k", *many), 1)
-        self.assertRaisesRegex(RespError, "up to 65536 keys", self.client.ask, "DEL", *many)
+        self.assertRaisesRegex(RespError, "up to 65536 keys", self.client.ask, "SUNION", *many)
         self.assertEqual(self.client.ask("SCARD", "k"), 1)
 
     def fill_large(self, client, key):

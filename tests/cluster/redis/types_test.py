@@ -3,6 +3,7 @@ the same, whichever node is asked."""
 
 import os
 import random
+import re
 import shutil
 import subprocess
 import tempfile
@@ -14,7 +15,9 @@ from harness import Cluster, RespClient, RespError
 from redis_servers import needs_redis_7_0
 
 COMMANDS = 6000
-KEYS = ["k%d" % number for number in range(6)]
+# Most share a hash slot, which these commands need.
+KEYS = ["k0{t}", "k1{t}", "k2{t}", "k3{t}", "k4{t}", "k5"]
+NEEDS_ONE_SLOT = re.compile(r"RENAME|RENAMENX|SMOVE|MSETNX|BITOP|\w*STORE(DIST)?")
 WORDS = ["a", "b", "c", "dd", "", "5", "-3", "10.5", "x y", "\x00\xff"]
 NUMBERS = ["0", "1", "-1", "2", "3", "-2", "100", "-100", "7", "no"]
 SCORES = ["0", "1", "-1", "2.5", "3", "(1", "(3", "-inf", "+inf", "no"]
@@ -24,13 +27,13 @@ LEVEL = "level"
 # Replies whose order Redis leaves open.
 UNORDERED = {"SMEMBERS", "HKEYS", "HVALS", "HGETALL", "SINTER", "SUNION", "SDIFF", "KEYS"}
 SEARCHES = {"GEOSEARCH", "GEORADIUS", "GEORADIUS_RO", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO"}
-COUNTED = ["counted0", "counted1", "counted2"]
-MAPS = ["map0", "map1"]
+COUNTED = ["counted0{t}", "counted1{t}", "counted2"]
+MAPS = ["map0{t}", "map1{t}"]
 # No two members are ever at the same distance from anything.
 PLACES = {"Palermo": ("13.361389", "38.115556"), "Catania": ("15.087269", "37.502669"), "Rome": ("12.4964", "41.9028"),
           "Suva": ("178.44", "-18.14"), "Apia": ("-171.75", "-13.83"), "Quito": ("-78.51", "-0.22"), "Alert": ("-62.3", "82.5")}
 # What is sorted; each has weights that differ, as text.
-SORTED = ["sorted0", "sorted1"]
+SORTED = ["sorted0{t}", "sorted1{t}"]
 SORTABLE = ["1", "2", "10", "-3", "2.5", "1e2", "07", "inf"]
 
 
@@ -197,7 +200,7 @@ def words_on_many(draw):
         lambda: ["BITOP", pick(["AND", "OR", "XOR", "NOT"]), pick(KEYS), *keys()],
         lambda: ["LMPOP", *counted(), pick(["LEFT", "RIGHT"]), *pick([[], ["COUNT", "2"]])],
         lambda: ["ZMPOP", *counted(), pick(["MIN", "MAX"])],
-        lambda: ["KEYS", pick(["k*", "k[1-3]", "nothing"])],
+        lambda: ["KEYS", pick(["k*", "k[1-3]*", "nothing"])],
         lambda: ["DBSIZE"],
         lambda: ["MOVE", pick(KEYS), pick(["1", "2", "0", "16", "no"])],
         lambda: [pick(["FLUSHDB", "DBSIZE", "DBSIZE", "DBSIZE"])],
@@ -300,8 +303,11 @@ class TypesTest(unittest.TestCase):
                     words = level_words_of(draw) if kind < .85 else words_on_many(draw)
                 asked.append(words)
                 # What it leaves is not for a comparison by bytes: Redis writes some numbers out longer.
-                wanted = answer(redis, words)
                 found = answer(draw.choice(self.clients), words)
+                spans_slots = any(word in (KEYS[-1], COUNTED[-1]) or (words[0] == "SORT" and "*" in word) for word in map(str, words))
+                if "CROSSSLOT" in str(found) and spans_slots and any(NEEDS_ONE_SLOT.fullmatch(str(word)) for word in words):
+                    continue
+                wanted = answer(redis, words)
                 if wanted != found:
                     keys = {*KEYS, *COUNTED, *MAPS, *SORTED}
                     same_key = [each[:20] for each in asked if set(each) & set(words) & keys][-12:]

@@ -29,7 +29,7 @@ Result<HttpRequestId> IdOfCommand(const HttpRequest& request, const nlohmann::or
   const auto name = json.find("request_id");
   const auto age = json.find("sent_ago_ms");
   if (name == json.end() && age == json.end()) return HttpRequestId::Of(request, user);
-  if (name == json.end() || !name->is_string() || *name == "" ||
+  if (name == json.end() || !name->is_string() || name->get_ref<const std::string&>().empty() ||
       (age != json.end() && !age->is_number_unsigned())) {
     return Fail(Code::kInvalidArgument,
                 "\"request_id\" is a unique text such as a UUID, and a retry may add "

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/quorum/copy_count.h"
+#include "node/features/leaders/copy_count.h"
 #include "ring/token.h"
 #include "wire/client_message.h"
 

@@ -38,6 +38,10 @@ size_t BytesOf(const wire::ClientRequest& request) {
          (edit == nullptr ? 0 : edit->words.size());
 }
 
+bool MayWrite(const RespCommand* command) {
+  return command != nullptr && (command->flags & RespCommand::kReadOnly) == 0;
+}
+
 bool WaitsOnPurpose(const RespCommand& command, std::span<const std::string_view> words) {
   if (command.NamesStreams()) {
     return std::ranges::any_of(words, [](std::string_view word) { return WordIs(word, "BLOCK"); });
@@ -88,9 +92,7 @@ RespPipeline::Place& RespPipeline::PushPlace() {
   place.version = version_;
   place.silent = silent_;
   place.reply_of = command_;
-  if (command_ != nullptr && (command_->flags & RespCommand::kReadOnly) == 0) {
-    places_with_writes_ = end_place_;
-  }
+  if (MayWrite(command_)) places_with_writes_ = end_place_;
   if (input_age_ != nullptr) place.arrival = input_age_->arrival();
   return place;
 }
@@ -593,7 +595,17 @@ void RespPipeline::Render(Place* place) {
 
 bool RespPipeline::MayWriteFollow() {
   if (has_failed()) return false;
-  return AwaitsWrite() || (is_in_command_ ? has_successor_ : outlet_->UnreadBytes() > 0);
+  for (uint64_t number = first_place_; number < places_with_writes_; ++number) {
+    const Place& place = PlaceAt(number);
+    const bool is_refused = place.failed > 0 && place.failed == place.operations && !place.unknown;
+    if (!is_refused && MayWrite(place.reply_of)) return true;
+  }
+  return is_in_command_ ? has_successor_ : outlet_->UnreadBytes() > 0;
+}
+
+bool RespPipeline::ErrorAwaitsWrites(const Place& first) const {
+  return first.failed > 0 && lanes_.size() > 0 && places_with_writes_ > first_place_ + 1 &&
+         RespInvitesRetry("-" + first.error);
 }
 
 void RespPipeline::Review(Place* place, size_t start) {
@@ -615,7 +627,8 @@ void RespPipeline::Review(Place* place, size_t start) {
 }
 
 bool RespPipeline::Flush() {
-  while (!closed_ && first_place_ < end_place_ && PlaceAt(first_place_).open == 0) {
+  while (!closed_ && first_place_ < end_place_ && PlaceAt(first_place_).open == 0 &&
+         !ErrorAwaitsWrites(PlaceAt(first_place_))) {
     Place& place = PlaceAt(first_place_++);
     const size_t start = outlet_->out()->size();
     Render(&place);

@@ -265,6 +265,9 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   void RenderError(const Place& place, RespWriter* writer);
   // Whether a write may run behind the place that is leaving, or behind the current command.
   bool MayWriteFollow();
+  // Whether its error stays until that is known. If those writes are refused too, as by a node that
+  // is starting, the client may retry them all.
+  bool ErrorAwaitsWrites(const Place& first) const;
   // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
   void Review(Place* place, size_t start);
   // False once the connection closes: touch nothing after that.

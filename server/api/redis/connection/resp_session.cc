@@ -256,7 +256,9 @@ class RespSession final : public Session {
     }
     // Each key is an operation. The node would refuse some, and leave the command half done.
     constexpr size_t kCommandKeysMax = 65'536;
-    if (words.size() > kCommandKeysMax && !RunsInParts(*command) &&
+    const bool runs_in_parts =
+        words.size() > kCommandKeysMax && RunsInParts(*command) && !RespIsQueued(client_, *command);
+    if (words.size() > kCommandKeysMax && !runs_in_parts &&
         RespKeysOf(*command, words).size() > kCommandKeysMax) {
       reject();
       return call.Error(

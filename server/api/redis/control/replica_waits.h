@@ -1,6 +1,7 @@
 // WAIT and WAITAOF. If the acknowledgements of a client's writes do not show enough replicas, the
-// node counts them (node/quorum/copy_count.h). The replicas of another region count once the lag
-// says that the writes have arrived there (node/features/regions/region_lag.h). Loop thread only.
+// node counts them (node/features/leaders/copy_count.h). The replicas of another region count once
+// the lag says that the writes have arrived there (node/features/regions/region_lag.h). Loop thread
+// only.
 #pragma once
 
 #include <cstddef>

@@ -57,7 +57,7 @@ RespPenalised PenalisedMembersOf(const RespCall& call) {
 }
 
 struct RespShard {
-  std::vector<ring::MemberIndex> nodes;  // the master, then the replicas of all of its slots
+  std::vector<ring::MemberIndex> nodes;  // of its first range; every node serves every slot
   std::vector<ring::SlotRange> slots;
 };
 
@@ -67,9 +67,6 @@ std::map<ring::MemberIndex, RespShard> Shards(const std::vector<RespSlotRange>& 
   for (const RespSlotRange& range : ranges) {
     RespShard& shard =
         shards.try_emplace(range.nodes.front(), RespShard{range.nodes, {}}).first->second;
-    std::erase_if(shard.nodes, [&](ring::MemberIndex node) {
-      return std::ranges::count(range.nodes, node) == 0;
-    });
     shard.slots.push_back({range.first, range.last});
   }
   return shards;

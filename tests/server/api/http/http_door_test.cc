@@ -777,7 +777,7 @@ TEST(HttpKeys, WhatIsWrongIsSaidAndReachesNoNode) {
       {Get("/kv/b/?limit=0"), 400, "1 to 1000"},
       {Get("/kv/b/?limit=1001"), 400, "1 to 1000"},
       {Get("/kv/b/?after=cart"), 400, "next"},
-      {Get("/kv/b/?r=1"), 400, "it takes prefix, after, limit"},
+      {Get("/kv/b/?w=1"), 400, "it takes prefix, after, limit"},
       {Get("/kv//k"), 400, "bucket"},
       {Get("/kv/b/%zz"), 400, "hex"},
       {Get("/kv/b/k%2"), 400, "hex"},

@@ -76,13 +76,16 @@ constexpr auto kSamplesOfWholeCost = std::to_array<std::string_view>({
 // Counts the words of a command's steps, and the elements of the keys that they read whole.
 class StepCostMeter {
  public:
-  StepCostMeter(size_t size, bool has_log) : size_(size) {
+  StepCostMeter(size_t size, bool has_log) : size_(size), has_log_(has_log) {
     clients_.eventual_databases = {0, 2};
     clients_.logged_databases.set(1);
     if (has_log) Send("SELECT 1");
   }
 
   size_t Measure(std::string_view sample) {
+    const bool needs_one_slot =
+        sample.contains("STORE") || sample.starts_with("RENAME") || sample.starts_with("SMOVE");
+    if (needs_one_slot && !has_log_) Send("SELECT 2");
     Fill(sample);
     const size_t first = front_.requests().size();
     const size_t first_step = front_.steps().size();
@@ -136,6 +139,7 @@ class StepCostMeter {
   }
 
   const size_t size_;
+  const bool has_log_;
   FakeFront front_{1};
   RespClients clients_;
   FakeConnection connection_{&front_, {.clients = &clients_}};

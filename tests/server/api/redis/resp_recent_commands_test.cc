@@ -87,6 +87,7 @@ TEST_F(RespRecentCommandsTest, HSetExTakesValkeysConditionsOnTheKey) {
 }
 
 TEST_F(RespRecentCommandsTest, MSetExSetsAllOrNone) {
+  Ask("SELECT 1");  // all its keys share a hash slot
   EXPECT_EQ(Ask("MSETEX 2 x 1 y 2 EXAT 4000000000"), ":1");
   EXPECT_EQ(Ask("MSETEX 2 x 3 z 3 NX"), ":0");
   EXPECT_EQ(Ask("MSETEX 2 x 3 z 3 XX"), ":0");
@@ -99,6 +100,7 @@ TEST_F(RespRecentCommandsTest, MSetExSetsAllOrNone) {
 }
 
 TEST_F(RespRecentCommandsTest, BitsAreCombinedAndCounted) {
+  Ask("SELECT 1");  // all its keys share a hash slot
   EXPECT_EQ(Ask("MSET a ux b F c lmn"), "+OK");
   EXPECT_EQ(Ask("BITOP DIFF d a b c"), ":3");
   EXPECT_EQ(Ask("BITFIELD_RO d GET u24 0"), "*1 :1118208");

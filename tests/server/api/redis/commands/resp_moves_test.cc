@@ -8,7 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "base/text/words.h"
+#include "model/types/reply.h"
 #include "node/features/commands/programs/program.h"
+#include "server/api/redis/programs/resp_steps.h"
 #include "server/api/redis/resp_clients.h"
 #include "tests/server/api/redis/resp_fakes.h"
 
@@ -73,37 +75,52 @@ TEST_F(RespMovesTest, KeysOfOneSlotMakeOneRequest) {
   }
 }
 
-TEST_F(RespMovesTest, ACommandThatIsTooLargeForAProgramRunsStepByStep) {
+TEST_F(RespMovesTest, ACommandThatIsTooLargeForAProgramRunsInStepsOnlyIfThatLosesNothing) {
   Ask({"SET", "{t}a", "1"});
   front_.AnswerNext(Refused(Code::kTooLarge));
-  EXPECT_EQ(Ask({"RENAME", "{t}a", "{t}b"}), "+OK\r\n");
+  EXPECT_THAT(Ask({"RENAME", "{t}a", "{t}b"}), testing::StartsWith("-ERR"));
+  EXPECT_EQ(Ask({"EXISTS", "{t}b"}), ":0\r\n");
+  front_.AnswerNext(Refused(Code::kTooLarge));
+  EXPECT_EQ(Ask({"COPY", "{t}a", "{t}b"}), ":1\r\n");
   EXPECT_EQ(Ask({"GET", "{t}b"}), "$1\r\n1\r\n");
 }
 
-TEST_F(RespMovesTest, AcrossSlotsNoFailureLosesDataAndTryAgainMeansThatNothingChanged) {
-  const std::vector<std::array<Command, 2>> cases = {
-      {Command{"RPUSH", "a", "x"}, Command{"LMOVE", "a", "b", "LEFT", "RIGHT"}},
-      {Command{"SADD", "a", "x"}, Command{"SMOVE", "a", "b", "x"}},
-      {Command{"SET", "a", "x"}, Command{"RENAME", "a", "b"}}};
-  for (const auto& [fill, move] : cases) {
-    for (size_t served = 1; served < 6; ++served) {
-      SCOPED_TRACE(move[0] + " after " + std::to_string(served));
-      Ask({"DEL", "a", "b"});
-      Ask(fill);
-      Begin(move, served);
-      // The node stays overloaded.
-      const size_t before = front_.requests().size();
-      constexpr size_t kRefusals = 4;
-      for (size_t i = 0; i < kRefusals; ++i) front_.AnswerNext(Refused(Code::kBusy));
-      const std::string reply = Finish(&mover_);
-      while (front_.requests().size() < before + kRefusals) Ask({"EXISTS", "a"});
+TEST_F(RespMovesTest, ACopyKeepsWhatAnotherClientHasWrittenMeanwhile) {
+  Ask({"SET", "a", "copied"});
+  // Both looks at the destination find nothing, although it is written by then.
+  Ask({"SET", "b", "mine"});
+  std::string absent;
+  types::ReplyWriter(&absent).Integer(0);
+  front_.AnswerNext({.result = absent});
+  Begin({"COPY", "a", "b"}, 1);
+  front_.holds = true;
+  front_.Drain();
+  front_.holds = false;
+  ASSERT_EQ(front_.held.size(), 2U);
+  front_.Submit(RespSteps::Way::Command(0, "a", {"EDDY.DUMP"}), std::move(front_.held[0]));
+  front_.held[1]({.result = absent});
+  EXPECT_EQ(Finish(&mover_), ":0\r\n");
+  EXPECT_EQ(Ask({"GET", "b"}), "$4\r\nmine\r\n");
+}
 
-      const std::string in_a_and_b = Ask({"EXISTS", "a"}) + Ask({"EXISTS", "b"});
-      if (reply.starts_with("-TRYAGAIN")) {
-        EXPECT_EQ(in_a_and_b, ":1\r\n:0\r\n");
-      } else {
-        EXPECT_EQ(in_a_and_b, reply.starts_with("-EDDYUNKNOWN") ? ":1\r\n:1\r\n" : ":0\r\n:1\r\n");
-      }
+TEST_F(RespMovesTest, AcrossSlotsNoFailureLosesDataAndTryAgainMeansThatNothingChanged) {
+  for (size_t served = 1; served < 6; ++served) {
+    SCOPED_TRACE(served);
+    Ask({"DEL", "a", "b"});
+    Ask({"RPUSH", "a", "x"});
+    Begin({"LMOVE", "a", "b", "LEFT", "RIGHT"}, served);
+    // The node stays overloaded.
+    const size_t before = front_.requests().size();
+    constexpr size_t kRefusals = 4;
+    for (size_t i = 0; i < kRefusals; ++i) front_.AnswerNext(Refused(Code::kBusy));
+    const std::string reply = Finish(&mover_);
+    while (front_.requests().size() < before + kRefusals) Ask({"EXISTS", "a"});
+
+    const std::string in_a_and_b = Ask({"EXISTS", "a"}) + Ask({"EXISTS", "b"});
+    if (reply.starts_with("-TRYAGAIN")) {
+      EXPECT_EQ(in_a_and_b, ":1\r\n:0\r\n");
+    } else {
+      EXPECT_EQ(in_a_and_b, reply.starts_with("-EDDYUNKNOWN") ? ":1\r\n:1\r\n" : ":0\r\n:1\r\n");
     }
   }
 }

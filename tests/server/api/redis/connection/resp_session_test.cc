@@ -402,6 +402,8 @@ TEST_F(RespSessionTest, AnErrorInvitesARetryOnlyIfNoWriteRunsBehindIt) {
     EXPECT_THAT(first_reply_to("INCR a\r\nGET b\r\n", code), StartsWith(usual));
     EXPECT_THAT(first_reply_to("INCR a\r\nSET b 1\r\n", code),
                 testing::AllOf(StartsWith("-EDDYREFUSED refused"), testing::EndsWith("+OK\r\n")));
+    front_.AnswerNext(Failure(code, "refused"));
+    EXPECT_THAT(first_reply_to("INCR a\r\nINCR b\r\n", code), StartsWith(usual));
     // The rest of the pipeline has not been parsed.
     EXPECT_THAT(first_reply_to("INCR a\r\nSET b", code), StartsWith("-EDDYREFUSED refused"));
     EXPECT_EQ(Send(" 1\r\n"), "+OK\r\n");
@@ -709,6 +711,7 @@ TEST_F(RespSessionTest, LatencyHasFiguresOfEachCommandAndTheWorstOfEachSecond) {
 // --- A key under another name
 
 TEST_F(RespSessionTest, FieldsKeepTheirExpiryUnderAnotherName) {
+  Ask({"SELECT", "1"});  // all its keys share a hash slot
   Ask({"HSET", "h", "a", "1", "b", "2"});
   Ask({"HPEXPIREAT", "h", "1800000000000", "FIELDS", "1", "a"});
   EXPECT_EQ(Ask({"COPY", "h", "copy"}), ":1\r\n");

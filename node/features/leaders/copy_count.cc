@@ -1,4 +1,4 @@
-#include "node/quorum/copy_count.h"
+#include "node/features/leaders/copy_count.h"
 
 #include <algorithm>
 #include <array>
