@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -44,6 +45,10 @@ const (
 // an operation whose outcome is unknown, or else of the first one that has failed.
 func (k *Keys) Batch(ctx context.Context, bucket string, operations ...Operation) ([]Result, error) {
 	results := make([]Result, len(operations))
+	if slices.ContainsFunc(operations, func(each Operation) bool { return !membersOf(each.options).describeWithText() }) {
+		failure := ErrInvalidArgument.with("nothing sent: terms, metadata and content types must be UTF-8, so encode bytes as hex")
+		return slices.Repeat([]Result{{Err: failure}}, len(operations)), failure
+	}
 	for begin := 0; begin < len(operations); {
 		talk := newBatch(bucket, operations[begin:], results[begin:])
 		begin += len(talk.pending)

@@ -174,3 +174,8 @@ func target(api, bucket, key string, options []Option) string {
 func encodeQuery(query url.Values) string {
 	return strings.ReplaceAll(query.Encode(), "+", "%20")
 }
+
+// describeWithText checks the members that travel as JSON strings, whose encoder replaces invalid bytes.
+func (m members) describeWithText() bool {
+	return utf8.ValidString(fmt.Sprint(m["index"], m["metadata"], m["content_type"]))
+}

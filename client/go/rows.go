@@ -104,6 +104,9 @@ func (c *Client) DeleteRows(ctx context.Context, bucket, key string, options ...
 	if key == "" {
 		return 0, errEmptyKey
 	}
+	if membersOf(options)["limit"] != nil {
+		return 0, ErrInvalidArgument.with("nothing deleted: DeleteRows takes no Limit; give From or To")
+	}
 	for next := ""; ; {
 		var shown shownPage
 		asked := request{method: http.MethodDelete, target: target("rows", bucket, key, with(options, After(next))), writes: true}

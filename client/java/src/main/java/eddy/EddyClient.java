@@ -138,6 +138,9 @@ public final class EddyClient extends Keys implements AutoCloseable {
 
   /** Deletes a range of rows, and returns their number. A concurrent write survives. */
   public long deleteRows(Key key, Option... options) {
+    if (Option.byName(options).containsKey("limit")) {
+      throw EddyException.invalid("nothing deleted: deleteRows takes no limit; give from or to");
+    }
     long deleted = 0;
     String next = null;
     do {
