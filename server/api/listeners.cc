@@ -59,6 +59,18 @@ bool HasSentinelNames(const wire::Publication& publication) {
 }  // namespace
 
 // Labels each request with the port on which it arrived, for the slow log and for traces.
+// An update writes back the terms that it has read, and would be refused for these.
+static void DropTermsOfRemovedIndexes(const node::BucketProperties& bucket,
+                                      wire::ClientReply* read) {
+  for (wire::ShownSibling& sibling : read->siblings) {
+    if (!sibling.metadata.has_terms()) continue;
+    lattice::Metadata::Fields fields = sibling.metadata.Shown();
+    std::erase_if(fields.terms,
+                  [&](const auto& term) { return !bucket.indexes.contains(term.index); });
+    sibling.metadata = lattice::Metadata(fields);
+  }
+}
+
 class Listeners::PortFront final : public Front, RowHost {
  public:
   using Done = Front::Done;
@@ -75,6 +87,14 @@ class Listeners::PortFront final : public Front, RowHost {
         ServeRestoredItems(backend_.tables, &request, &done))
       return;
     if (rows_.Takes(request)) return rows_.Submit(std::move(request), std::move(done));
+    if (const auto* const get = std::get_if<wire::GetAction>(&request.action);
+        get != nullptr && get->for_update) {
+      done = [this, bucket = request.bucket,
+              answer = std::move(done)](wire::ClientReply&& reply) mutable {
+        DropTermsOfRemovedIndexes(buckets().Find(bucket), &reply);
+        answer(std::move(reply));
+      };
+    }
     SubmitToNode(std::move(request), std::move(done));
   }
   void SubmitToNode(wire::ClientRequest&& request, Done done) override {

@@ -124,6 +124,7 @@ class DataTest(unittest.TestCase):
         do("update", **key, sort="0000", merge="union", value="w")
         self.assertEqual(read("inbox", sort="0000"), ["v,w"])
         self.assertEqual(error_of("delete_rows", **key), "invalid-argument")
+        self.assertIsNotNone(error_of("delete_rows", **key, all=True, limit=1))
         self.assertEqual(do("delete_rows", **key, from_="0001").deleted, 1100)
         self.assertEqual(do("delete_rows", **key, all=True).deleted, 1)
 

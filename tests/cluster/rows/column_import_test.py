@@ -37,6 +37,17 @@ class ColumnImportTest(unittest.TestCase):
         rows = [(row.sort.decode(), json.loads(row.value)) for row in self.client.rows(bucket, "ann")]
         return ended.returncode, ended.stderr.decode(), rows
 
+    def test_both_layers_of_escapes_from_cqlsh_are_undone(self):
+        dump = "user,id,text\n" + r"ann,1,a\\nb\\tc\\xa0d\\x00 C:\\\\new D:\new"
+        code, _, rows = self.imported("escapes.csv", dump.encode(), "--key-columns", "user", "--sort-columns", "id")
+        self.assertEqual((code, rows), (harness.OK, [("1", {"text": "a\nb\tc\xa0d\0 C:\\new D:\\new"})]))
+
+    def test_an_import_continues_from_the_line_that_an_error_names(self):
+        dump, columns = b"user,id\n\nann,1\nann,2\n", ("--key-columns", "user", "--sort-columns", "id")
+        self.assertEqual(self.imported("rest.csv", dump, *columns, "--continue-from", "4")[2], [("2", {})])
+        code, error, _ = self.imported("rest.csv", dump, *columns, "--errors", os.path.join(self.cluster.folder, "failed"))
+        self.assertEqual((code, "each error names its line" in error), (harness.USAGE, True))
+
     def test_every_way_to_save_the_table_gives_the_same_rows(self):
         for name, content in (("dump.csv", DUMP.encode()), ("tabs.CSV", DUMP.replace(",", "\t").replace("a\t", "a,").encode("utf-16")),
                               ("sheet.csv", SPREADSHEET.encode("utf-8-sig")), ("list.json", json.dumps(OBJECTS, indent=1).encode()),

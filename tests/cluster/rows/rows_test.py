@@ -107,12 +107,22 @@ class IndexTest(unittest.TestCase):
         findings = json.loads(n1.ctl("doctor", "--json").stdout)["findings"]
         return [finding["text"] for finding in findings if "need a repair" in finding["text"] and "'people'" in finding["text"]]
 
+    def test_an_update_drops_the_terms_of_a_removed_index_and_keeps_the_others(self):
+        create("moved", "indexes=city,email")
+        client.put("moved", "ann", "v", index={"city": "Oslo", "email": "ann@example.org"})
+        ctl(n1, "bucket", "set", "moved", "indexes=city")
+        cluster.wait_for_settings()
+        client.update("moved", "ann", lambda values: "w")
+        self.assertEqual(found("moved", "city", term="Oslo"), [b"ann"])
+        ctl(n1, "index", "repair", "--bucket", "moved")
+
     def test_doctor_asks_for_the_repair_after_an_index_has_changed(self):
         create("people", "indexes=age")
         ctl(n1, "put", "ann", "v", "--bucket", "people", "--index", "age=31")
         self.assertEqual((ctl(n2, "find", "age", "31", "--bucket", "people"), self.advice()), ("'31'  'ann'  'v'\n", []))
         self.assertIn(b"age:ordered", n1.ctl("find", "age", "--from", "3", "--bucket", "people").stderr)
-        ctl(n1, "bucket", "set", "people", "indexes=age:ordered")
+        self.assertIn(b"miss all present values", n1.ctl("bucket", "set", "people", "indexes=age:ordered").stderr)
+        ctl(n1, "bucket", "set", "people", "indexes=age:ordered", "--yes")
         cluster.wait_for_settings()
         self.assertIn("look-ups miss some of its keys", self.advice()[0])
         self.assertEqual(json.loads(ctl(n1, "index", "repair", "--bucket", "people", "--json"))["added"], 1)

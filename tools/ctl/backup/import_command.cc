@@ -349,6 +349,12 @@ class ImportCommand {
   }
 
   Status OpenColumns() {
+    if (!run_.errors_file.empty()) {
+      return Fail(
+          Code::kInvalidArgument,
+          "--errors cannot be used with --key-columns: each error names its line, so correct "
+          "the file and import it again");
+    }
     run_.columns.bucket = run_.options.bucket_default;
     run_.columns.is_csv |= LowerCase(run_.file).ends_with(".csv");
     auto source = ColumnSource::Open(run_.file, run_.columns,

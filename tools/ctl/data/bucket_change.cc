@@ -185,6 +185,17 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     if (!counted) return output.Fail(counted.error());
     losses = *std::move(counted);
   }
+  const auto indexes =
+      insight::ParseIndexes(wanted.value("indexes", "")).value_or(insight::BucketIndexes());
+  auto former_indexes = IndexesByBucket(settings);
+  for (const auto& [name, was_ordered] : former_indexes[options.bucket]) {
+    const auto index = indexes.find(name);
+    if (index == indexes.end() || index->second == was_ordered) continue;
+    losses.push_back(fmt::format(
+        "Look-ups in the index {} miss all present values until 'eddyctl index repair' has run, "
+        "which needs every member.",
+        name));
+  }
   bool moves = false;
   bool has_keys = true;
   std::set<std::string> regions_left;
@@ -238,9 +249,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   for (const std::string& note : notes) output.Aside(note);
   for (const std::string& note : later_losses) output.Note(note);
   // A new index has no terms yet, but the values of one that is changed or removed have.
-  const auto indexes =
-      insight::ParseIndexes(wanted.value("indexes", "")).value_or(insight::BucketIndexes());
-  if (!std::ranges::includes(indexes, IndexesByBucket(settings)[options.bucket])) {
+  if (!std::ranges::includes(indexes, former_indexes[options.bucket])) {
     if (Status marked = MarkIndexesOf(global, options.bucket, "an index was changed or removed");
         !marked) {
       return output.Fail(marked.error(), ExitCode::kPartial);

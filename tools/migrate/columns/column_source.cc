@@ -133,7 +133,8 @@ Result<std::optional<SourceKey>> ColumnSource::Next() {
   auto row = csv_ ? NextCsvRow() : NextJsonRow();
   if (!row) return std::unexpected(row.error());
   if (!*row) return std::nullopt;
-  SourceKey key{.number = ++rows_, .entry = {.bucket = bucket_, .key = {}, .values = {}}};
+  ++rows_;
+  SourceKey key{.number = (*row)->line, .entry = {.bucket = bucket_, .key = {}, .values = {}}};
   auto& [line, columns] = **row;
   const Status filled =
       columns ? Fill(*std::move(columns), &key.entry) : std::unexpected(columns.error());

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 #include <utility>
 
@@ -19,6 +20,27 @@ namespace {
 // libcsv knows no backslash escapes, so it gets these bytes, which UTF-8 never has.
 constexpr char kHiddenQuote = '\xfe';
 constexpr char kHiddenSeparator = '\xff';
+constexpr char kHiddenBackslash = '\xfd';
+
+// Before it writes CSV, cqlsh has doubled each backslash of a text, and spelled control characters
+// as in Python. `rest` follows a backslash, and loses what belongs to it.
+std::string TakeEscapedCharacter(std::string_view* rest) {
+  const auto take = [&](size_t bytes, std::string character) {
+    rest->remove_prefix(bytes);
+    return character;
+  };
+  if (rest->starts_with(kHiddenBackslash)) return take(1, "\\");
+  if (rest->starts_with('n')) return take(1, "\n");
+  if (rest->starts_with('r')) return take(1, "\r");
+  if (rest->starts_with('t')) return take(1, "\t");
+  uint8_t code = 0;
+  if (!rest->starts_with('x') || rest->size() < 3 ||
+      std::from_chars(rest->data() + 1, rest->data() + 3, code, 16).ptr != rest->data() + 3 ||
+      code > 0xa0) {
+    return "\\";
+  }
+  return take(3, std::string(code < 0x80 ? "" : "\xc2") + static_cast<char>(code));
+}
 
 std::string ColumnName(std::string_view field) {
   const size_t first = std::min(field.find_first_not_of(' '), field.size());
@@ -64,7 +86,7 @@ std::string CsvReader::HideEscapes(std::string_view line) {
       text.push_back(line[at]);
       continue;
     }
-    text.push_back(next == '\\' ? next : next == '"' ? kHiddenQuote : kHiddenSeparator);
+    text.push_back(next == '\\' ? kHiddenBackslash : next == '"' ? kHiddenQuote : kHiddenSeparator);
     ++escapes_;
     ++at;
   }
@@ -74,7 +96,14 @@ std::string CsvReader::HideEscapes(std::string_view line) {
 void CsvReader::AddField(std::string field) {
   std::ranges::replace(field, kHiddenQuote, '"');
   std::ranges::replace(field, kHiddenSeparator, separator_);
-  record_.fields.push_back(std::move(field));
+  std::string& text = record_.fields.emplace_back();
+  std::string_view rest = field;
+  for (size_t at = 0; (at = rest.find(kHiddenBackslash)) != std::string_view::npos;) {
+    text += rest.substr(0, at);
+    rest.remove_prefix(at + 1);
+    text += TakeEscapedCharacter(&rest);
+  }
+  text += rest;
 }
 
 bool CsvReader::Parse(std::string_view line) {
