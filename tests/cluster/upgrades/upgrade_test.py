@@ -119,6 +119,11 @@ class UpgradeTest(unittest.TestCase):
         self.check_each_with("log.json", check)
         self.check_each_with("patches.json", check)
 
+    def test_rows_and_indexes_show_what_every_earlier_version_has_left(self):
+        def check(node, words, printed):
+            self.assertEqual(node.ctl(*words).stdout.decode(), printed)
+        self.check_each_with("rows.json", check)
+
     def test_hints_with_and_without_values_are_delivered(self):
         def check(node, key, value):
             self.assertEqual(node.ctl("hints", "wait").returncode, OK)

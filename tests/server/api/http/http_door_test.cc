@@ -805,7 +805,8 @@ TEST(HttpKeys, WhatIsWrongIsSaidAndReachesNoNode) {
       {Put("/kv/b/k", "v", "Content-Range: bytes 0-0/9\r\n"), 501, "content-range"},
       {Put("/kv/b/k", "v", "Content-Encoding: gzip\r\n"), 415, "Content-Encoding"},
       {"DELETE /kv/b/k?ttl=1s HTTP/1.1\r\n\r\n", 400, "ttl"},
-      {"POST /kv/b/k HTTP/1.1\r\nContent-Length: 1\r\n\r\nv", 405, "PUT"},
+      {"POST /kv/b/k HTTP/1.1\r\nContent-Length: 1\r\n\r\nv", 415, "PUT"},
+      {"PATCH /kv/b/k HTTP/1.1\r\nContent-Length: 1\r\n\r\nv", 405, "PUT"},
   };
   for (const auto& [bytes, status, text] : wrong) {
     client.Feed(bytes);
