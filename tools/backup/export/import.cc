@@ -123,6 +123,11 @@ Status Import::SettleMetadata(Entry* entry) {
       (options_.now ? options_.now() : WallTime()).time_since_epoch().count());
   bool drops_metadata = false;
   for (Entry::Value& value : entry->values) {
+    // What is dropped whole need not be within the limits.
+    if (!keeps_metadata && !value.metadata.has_terms()) {
+      drops_metadata |= !std::exchange(value.metadata, {}).empty();
+      continue;
+    }
     auto fields = value.metadata.Read();
     if (!fields) return std::unexpected(fields.error());
     if (!keeps_metadata) {
