@@ -26,6 +26,13 @@ def run(*words, **options):
     return ended.stdout
 
 
+def standard_of_cart(steps):
+    """Asks the compiler, because CMake leaves out a flag that selects the compiler's default."""
+    compiler, *flags = next(line for line in steps.splitlines() if line.endswith("cart.cc")).split()
+    macros = run(compiler, *(flag for flag in flags if flag.startswith("-std=")), "-dM", "-E", "-x", "c++", os.devnull)
+    return int(re.search(r"__cplusplus (\d+)", macros)[1])
+
+
 class LibraryTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -178,7 +185,7 @@ class LibraryTest(unittest.TestCase):
 
     def test_the_cmake_target_brings_cpp20_and_still_suits_a_project_without_cpp(self):
         # The examples do not compile with an older one.
-        self.assertRegex(run("ninja", "-C", self.programs, "-t", "commands", "cart"), r"-std=\w+\+\+2[0a] ")
+        self.assertEqual(standard_of_cart(run("ninja", "-C", self.programs, "-t", "commands", "cart")), 202002)
         with tempfile.TemporaryDirectory() as folder:
             with open(os.path.join(folder, "CMakeLists.txt"), "w", encoding="utf-8") as page:
                 page.write("""cmake_minimum_required(VERSION 3.16)
@@ -213,7 +220,7 @@ target_link_libraries(shop PRIVATE eddy::eddy)
             run("cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DFETCHCONTENT_SOURCE_DIR_EDDY=" + ROOT, OLD_STANDARD)
             steps = run("ninja", "-C", build, "-t", "commands", "shop")
         self.assertIn("libeddy.so", steps)
-        self.assertRegex(steps, r"-std=\w+\+\+2[0a] .*cart\.cc")
+        self.assertEqual(standard_of_cart(steps), 202002)
         self.assertNotIn("rocksdb", steps)
         self.assertLess(steps.count(" -c "), 100)
 
