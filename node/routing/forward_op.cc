@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "node/features/log/messages/reply_records.h"
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
+#include "node/routing/lost_reply.h"
 #include "node/routing/parked_requests.h"
 #include "wire/named_quorum.h"
 
@@ -190,8 +190,7 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   // outcome of a command with a long reply stays unknown.
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
       (!origin_.command.repeated || error->reason == Reason::kSuperseded ||
-       (error->text != ReplyRecords::kMissing &&
-        AwaitsDecision(origin_, routing_, context.now.monotonic))) &&
+       (error->text != kLostReply && AwaitsDecision(origin_, routing_, context.now.monotonic))) &&
       context.now.monotonic < context.DeadlineOf(origin_, deadline_)) {
     leaders::Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)});
     return true;

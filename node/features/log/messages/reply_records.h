@@ -15,9 +15,6 @@ namespace eddy::node {
 
 class ReplyRecords {
  public:
-  static constexpr std::string_view kMissing =
-      "it was done, and the record of its reply is gone; read the key before you repeat it";
-
   ReplyRecords(const Services& services, std::string_view database)
       : node_(services), database_(database) {}
 
@@ -25,7 +22,7 @@ class ReplyRecords {
   void Write(RequestId request, std::string_view reply, WallTime now, LogEntry* entry) const;
   void Delete(RequestId request, LogEntry* entry) const;
 
-  // The reply in an encoded record, or an error with kMissing.
+  // The reply in an encoded record, or an error with kLostReply.
   static wire::ClientReply ReplyIn(std::string_view record);
   // Reads the record from a quorum, and answers `resent`. Requires that its entry is applied.
   void AnswerFromQuorum(OpContext& context, RequestId request, const Coordination& resent);

@@ -13,7 +13,7 @@
 
 #include <fmt/core.h>
 
-#include "node/features/log/messages/reply_records.h"
+#include "node/routing/lost_reply.h"
 #include "tests/simulator/checkers/redis/redis_judge.h"
 
 namespace eddy::sim {
@@ -93,7 +93,7 @@ class EntryJudge final : public RedisJudge {
     const auto take = [this, key, at,
                        must_arrive = MustArrive()](const RedisClients::Replies& replies) {
       const RedisReply& reply = replies[0];
-      if (reply.value.text.contains(node::ReplyRecords::kMissing)) {
+      if (reply.value.text.contains(node::kLostReply)) {
         context_.Violated(Rule::kOnce, fmt::format("the reply for {} is lost", key));
       }
       if (reply.done()) {
