@@ -58,7 +58,6 @@ bool HasSentinelNames(const wire::Publication& publication) {
 
 }  // namespace
 
-// Labels each request with the port on which it arrived, for the slow log and for traces.
 // An update writes back the terms that it has read, and would be refused for these.
 static void DropTermsOfRemovedIndexes(const node::BucketProperties& bucket,
                                       wire::ClientReply* read) {
@@ -71,6 +70,7 @@ static void DropTermsOfRemovedIndexes(const node::BucketProperties& bucket,
   }
 }
 
+// Labels each request with the port on which it arrived, for the slow log and for traces.
 class Listeners::PortFront final : public Front, RowHost {
  public:
   using Done = Front::Done;

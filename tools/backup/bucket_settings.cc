@@ -310,7 +310,7 @@ Result<BucketSettings> BucketSettings::Decode(std::string_view text) {
     for (const Json& bucket : object.at("buckets")) {
       settings.named_[bucket.at("name").get<std::string>()] = FromObject(bucket.at("settings"));
     }
-    // Before there were indexes, metadata=false only meant that nobody had set the property.
+    // In a backup without the property `indexes`, metadata=false means that it is unset.
     if (!settings.defaults_.contains("indexes")) {
       const auto is_unset = [](const auto& each) {
         return each.first == "metadata" && each.second == "false";
