@@ -27,6 +27,7 @@
 #include "node/routing/script_time.h"
 #include "node/routing/staleness.h"
 #include "storage/records/key.h"
+#include "wire/releases.h"
 
 namespace eddy::node {
 
@@ -127,6 +128,8 @@ struct OpContext {
     MonotonicTime asked_at;
   };
   std::optional<Heard> heard = {};
+
+  bool is_upgraded() const { return common_format >= wire::kFormatOfExactTypes; }
 
   // `message`: any that a wire::PeerMessage can hold.
   template <class Message>

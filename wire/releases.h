@@ -25,6 +25,9 @@ inline constexpr Release kPreviousRelease = kReleases[kReleases.size() - 2];
 // From this common format on, buckets have rows, indexes and metadata by default, and every member
 // recognises the id of an HTTP write.
 inline constexpr uint32_t kFormatOfRows = 21;
+// From this common format on, every member knows the records and messages that keep Redis's types
+// exact through partitions and crashes.
+inline constexpr uint32_t kFormatOfExactTypes = 21;
 
 // The index in kReleases. Unknown software counts as the last release.
 inline size_t ReleaseIndexOf(std::string_view software) {

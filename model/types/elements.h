@@ -71,6 +71,8 @@ struct EditTerms {
   bool writes_receipts = false;
   // A long string may get notes to save bytes, even if this key needs none.
   bool allows_notes = false;
+  // The cluster's common format is wire::kFormatOfExactTypes at least.
+  bool is_upgraded = false;
   // A removal that could hide an addition from WATCH also writes the key's expiry again.
   // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
   bool marks_removals = false;

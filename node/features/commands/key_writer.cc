@@ -170,6 +170,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .writes_notes = !bucket.one_order(),
                                    .writes_receipts = true,
                                    .allows_notes = true,
+                                   .is_upgraded = context.is_upgraded(),
                                    .marks_removals = coordination.logged},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;

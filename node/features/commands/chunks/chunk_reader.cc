@@ -172,6 +172,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .keeps_siblings = KeepsSiblings(run.coordination().bucket, properties),
                          .writes_notes = !properties.one_order(),
                          .allows_notes = true,
+                         .is_upgraded = context.is_upgraded(),
                          .marks_removals = run.coordination().logged};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;

@@ -76,6 +76,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                .writes_notes = !bucket.one_order(),
                                .allows_notes = true,
+                               .is_upgraded = context.is_upgraded(),
                                .marks_removals = run.coordination().logged};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
