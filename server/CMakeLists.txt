@@ -32,7 +32,8 @@ eddy_library(eddy_resp
   SOURCES api/redis/resp_access.cc api/redis/control/resp_acl.cc api/redis/resp_call.cc api/redis/pubsub/resp_channels.cc
           api/redis/resp_clients.cc api/redis/control/resp_cluster.cc api/redis/resp_command.cc api/redis/control/resp_connection.cc
           api/redis/commands/resp_data.cc
-          api/redis/programs/resp_batch.cc api/redis/connection/resp_lanes.cc api/redis/connection/resp_order.cc
+          api/redis/programs/resp_batch.cc api/redis/connection/resp_lanes.cc api/redis/connection/slot_batch.cc
+          api/redis/connection/resp_order.cc
           api/redis/pubsub/leader_watch.cc api/redis/pubsub/subscription_queue.cc
           api/redis/programs/resp_atomic.cc api/redis/commands/resp_list_move.cc
           api/redis/pubsub/shard_interest.cc api/redis/pubsub/subscriber_counts.cc api/redis/pubsub/field_expiries.cc

@@ -603,7 +603,8 @@ void Elements::SetString(std::string value, std::optional<WallTime> expires_at,
   // Only the bytes of a short string move with its sibling.
   const bool is_short = sibling.value.size() <= sizeof(std::string);
   element.value = is_short ? Keep(sibling.value) : std::string_view(sibling.value);
-  if (is_derived) AddNote(kOriginNoteField, EncodeOriginNote(origin()), expires_at_);
+  if (!is_derived) return;
+  AddNote(kOriginNoteField, EncodeOriginNote(origin(), terms_->outranks_before), expires_at_);
 }
 
 std::string Elements::TakeText() {
@@ -678,7 +679,9 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   element.sum = added_.size();
   Sibling& sibling = NewSibling(type, element.name);
   sibling.value = EncodeAmount(total);
-  if (type == Type::kString && Derives()) sibling.value += EncodeIncrementNote(origin());
+  if (type == Type::kString && Derives()) {
+    sibling.value += EncodeIncrementNote(origin(), terms_->outranks_before);
+  }
   sibling.chain = chain;
   if (type == Type::kSortedSet) {
     element.score += static_cast<double>(static_cast<long double>(amount.whole) + amount.fraction);
@@ -793,7 +796,11 @@ void Elements::ExpireString(WallTime expires_at) {
     if (is_replaced || sibling.field == kExpiryNoteField) dropped_[place] = true;
   }
   elements_[0].expires_at = expires_at;
-  if (by_note) return AddNote(kExpiryNoteField, EncodeExpiryNote(string_), expires_at);
+  if (by_note) {
+    // Beside siblings, the change belongs to one of them.
+    const Timestamp horizon = Derives() ? terms_->outranks_before : Timestamp();
+    return AddNote(kExpiryNoteField, EncodeExpiryNote(string_, horizon), expires_at);
+  }
   // Writes the value again. Its increments stay beside it.
   Sibling& sibling = Put(&elements_[0], Type::kString);
   sibling.value = string_ == nullptr ? "0" : string_->value;

@@ -63,6 +63,9 @@ struct EditTerms {
   uint64_t new_round = 0;
   // Other nodes may write the key concurrently, and all of them read model/types/string_notes.h.
   bool writes_notes = false;
+  // The horizon of those notes: a change of a string prevails over unseen plain SETs from before
+  // this time. Zero: over none.
+  Timestamp outranks_before = {};
   // The author's dots are placeholders, so nothing may refer to them (model/types/overlay.h).
   bool is_provisional = false;
   // An earlier command of the same transaction or script has looked at the key.

@@ -13,6 +13,39 @@ namespace eddy::types {
 using lattice::Record;
 using lattice::Sibling;
 
+namespace {
+
+// What an increment or a change of expiry applies to.
+struct NoteSubject {
+  uint64_t state = 0;
+  Timestamp horizon;
+
+  static NoteSubject Decode(std::string_view encoded) {
+    ByteReader reader(encoded);
+    NoteSubject subject;
+    if (!reader.AtEnd()) subject.state = reader.U64();
+    if (!reader.AtEnd()) subject.horizon.value = reader.U64();
+    return subject;
+  }
+  void AppendTo(std::string* note) const {
+    if (state != 0 || horizon.value != 0) AppendU64(note, state);
+    if (horizon.value != 0) AppendU64(note, horizon.value);
+  }
+};
+
+uint64_t SubjectStateOf(const lattice::Dot& dot) { return dot.counter == 0 ? 0 : StateOf(dot); }
+
+bool ExpiryNoteApplies(const Record& record, const Sibling& note, const Sibling* string) {
+  const NoteSubject subject = NoteSubject::Decode(note.value);
+  if (string == nullptr) return subject.state == 0;
+  if (subject.state == StateOf(string->dot)) return true;
+  // It restores no value that had expired by then.
+  return subject.horizon > RankOf(record, *string).origin.timestamp &&
+         !string->ExpiredAt(note.timestamp.wall());
+}
+
+}  // namespace
+
 StringRank RankOf(const Record& record, const Sibling& string) {
   const Sibling* const next = &string == &record.siblings().back() ? nullptr : &string + 1;
   const bool is_derived = next != nullptr && next->field == kOriginNoteField &&
@@ -37,10 +70,9 @@ const Sibling* WinningString(const Record& record) {
 }
 
 WallTime ExpiryOfString(const Record& record, const Sibling* string) {
-  const std::string name = EncodeExpiryNote(string);
   std::optional<WallTime> changed;
   for (const Sibling& sibling : record.siblings()) {
-    if (sibling.field == kExpiryNoteField && sibling.value == name) {
+    if (sibling.field == kExpiryNoteField && ExpiryNoteApplies(record, sibling, string)) {
       changed = std::max(changed, std::optional(sibling.expires_at));
     }
   }
@@ -48,29 +80,36 @@ WallTime ExpiryOfString(const Record& record, const Sibling* string) {
 }
 
 bool AddsTo(const Sibling& total, const StringOrigin& origin) {
-  const std::string_view note = TailOfAmount(total.value);
-  return note.empty() || origin.IsNone() || note == EncodeIncrementNote(origin);
+  return origin.IsNone() || OutlastsSet(total, origin.timestamp) ||
+         NoteSubject::Decode(TailOfAmount(total.value).substr(1)).state == StateOf(origin.dot);
 }
 
-std::string EncodeOriginNote(const StringOrigin& origin) {
+bool OutlastsSet(const Sibling& change, Timestamp set) {
+  if (change.field == kExpiryNoteField) return NoteSubject::Decode(change.value).horizon > set;
+  const std::string_view note = TailOfAmount(change.value);
+  return note.empty() || NoteSubject::Decode(note.substr(1)).horizon > set;
+}
+
+std::string EncodeOriginNote(const StringOrigin& origin, Timestamp horizon) {
   std::string note;
-  if (origin.IsNone()) return note;
-  AppendU64(&note, origin.timestamp.value);
+  const Timestamp timestamp = std::max(origin.timestamp, horizon);
+  if (origin.IsNone() && timestamp.value == 0) return note;
+  AppendU64(&note, timestamp.value);
   AppendU64(&note, origin.dot.actor.high);
   AppendU64(&note, origin.dot.actor.low);
   AppendVarint(&note, origin.dot.counter);
   return note;
 }
 
-std::string EncodeExpiryNote(const Sibling* string) {
+std::string EncodeExpiryNote(const Sibling* string, Timestamp horizon) {
   std::string note;
-  if (string != nullptr) AppendU64(&note, StateOf(string->dot));
+  NoteSubject{string == nullptr ? 0 : StateOf(string->dot), horizon}.AppendTo(&note);
   return note;
 }
 
-std::string EncodeIncrementNote(const StringOrigin& origin) {
+std::string EncodeIncrementNote(const StringOrigin& origin, Timestamp horizon) {
   std::string note(1, '\0');
-  if (!origin.IsNone()) AppendU64(&note, StateOf(origin.dot));
+  NoteSubject{SubjectStateOf(origin.dot), horizon}.AppendTo(&note);
   return note;
 }
 

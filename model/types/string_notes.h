@@ -1,20 +1,26 @@
-// Orders the concurrent values of a string so that a command never undoes a write that it has not
-// seen (docs/internals/decisions/last-writer-wins.md). Pure.
+// Orders the concurrent values of a string, so that a command does not undo a plain SET that was in
+// flight, and an older SET does not erase the command (docs/internals/decisions/last-writer-wins.md).
+// Pure.
 //
 // A plain SET ranks by its timestamp. A value that a command derives from the key, such as the
 // result of APPEND or SET NX, ranks directly after its *origin*: the plain SET that it descends
-// from, or nothing. Increments and changes of expiry belong to one value, and have no effect on
-// another. Three kinds of notes record this:
+// from, or nothing. Increments and changes of expiry belong to one value. Each of these changes also
+// has a *horizon* (EditTerms::outranks_before): it prevails over the values that rank before that
+// time, although it has not seen them. Three kinds of notes record this:
 //
 //   note       where                                           contents
-//   origin     field 'o', with the dot after the value's       timestamp(u64) actor
-//                                                              counter(varint), or nothing
-//   expiry     field 't'; its expiry replaces the value's      StateOf(the value's dot)(u64), or
-//                                                              nothing if there is no value
-//   increment  the tail of a running total                     0x00, then StateOf(the origin's
-//              (model/types/structures/number.h)                          dot)(u64) or nothing
+//   origin     field 'o', with the dot after the value's       the later of the origin's timestamp
+//                                                              and the horizon(u64), actor,
+//                                                              counter(varint); or nothing
+//   expiry     field 't'; its expiry replaces the value's      subject
+//   increment  the tail of a running total                     0x00 subject
+//              (model/types/structures/number.h)
 //
-// A note whose value is gone means nothing, and the next write of the key drops it.
+//   subject = [state(u64) [horizon(u64)]]      StateOf the dot of the value, or for an increment of
+//                                              its origin; zero or absent if there is none
+//
+// Notes from before format 21 have no horizon. The next write of the key drops a note that means
+// nothing any more.
 #pragma once
 
 #include <compare>
@@ -39,10 +45,9 @@ inline bool IsString(const lattice::Sibling& sibling) {
   return sibling.field.empty() && sibling.chain == 0;
 }
 
-// All zero: the value was derived from an absent key.
 struct StringOrigin {
   Timestamp timestamp;
-  lattice::Dot dot;
+  lattice::Dot dot;  // zero: the value was derived from an absent key
 
   bool IsNone() const { return dot.counter == 0; }
   friend auto operator<=>(const StringOrigin&, const StringOrigin&) = default;
@@ -67,10 +72,12 @@ const lattice::Sibling* WinningString(const lattice::Record& record);
 WallTime ExpiryOfString(const lattice::Record& record, const lattice::Sibling* string);
 // Whether a running total adds to a value of this origin. Only a plain SET discards increments.
 bool AddsTo(const lattice::Sibling& total, const StringOrigin& origin);
+// Whether a running total or an expiry note applies to an unseen plain SET with this timestamp.
+bool OutlastsSet(const lattice::Sibling& change, Timestamp set);
 
-std::string EncodeOriginNote(const StringOrigin& origin);
-std::string EncodeExpiryNote(const lattice::Sibling* string);
-std::string EncodeIncrementNote(const StringOrigin& origin);
+std::string EncodeOriginNote(const StringOrigin& origin, Timestamp horizon = {});
+std::string EncodeExpiryNote(const lattice::Sibling* string, Timestamp horizon = {});
+std::string EncodeIncrementNote(const StringOrigin& origin, Timestamp horizon = {});
 
 // The timestamp for a new value of the key: `now`, unless the record holds a later value.
 Timestamp TimestampAfterStrings(const lattice::Record& record, Timestamp now);

@@ -355,7 +355,7 @@ void Cluster::Publish() {
   if (moves_published_ == moves && layouts_published_ == layout_changes() &&
       gossip_published_ == gossiper_.changes() && awaits_published_ == awaits &&
       format_published_ == format_.value() && doubt_published_ == clock().is_uncertain() &&
-      kept_published_ == is_kept_) {
+      slowest_published_ == clock().slowest() && kept_published_ == is_kept_) {
     return;
   }
   moves_published_ = moves;
@@ -364,6 +364,7 @@ void Cluster::Publish() {
   awaits_published_ = awaits;
   format_published_ = format_.value();
   doubt_published_ = clock().is_uncertain();
+  slowest_published_ = clock().slowest();
   kept_published_ = is_kept_;
   ++views_;
 }
@@ -374,6 +375,7 @@ View Cluster::View() const {
   std::tie(view.stored_epoch, view.next_decision) = moves_published_;
   view.common_format = format_.value();
   view.doubts_time = clock().is_uncertain();
+  view.slowest_clock = clock().slowest();
   view.is_kept = is_kept_;
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {

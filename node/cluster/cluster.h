@@ -210,6 +210,7 @@ class Cluster {
   std::string awaits_published_;
   uint32_t format_published_ = 0;
   bool doubt_published_ = false;
+  std::optional<ClusterClock::Offset> slowest_published_;
   bool kept_published_ = false;
 };
 

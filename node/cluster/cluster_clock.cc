@@ -19,6 +19,8 @@ using Offset = ClusterClock::Offset;
 constexpr Duration kRoundTripMax = std::chrono::seconds(2);
 // A smaller change of an offset is drift, or the delay of a message.
 constexpr Offset kJumpMin{1'000};
+// Each change of the slowest clock publishes a view.
+constexpr Offset kSlowestStep{250};
 
 bool AreWithin(Offset distance, Offset a, Offset b) { return std::chrono::abs(a - b) < distance; }
 
@@ -94,6 +96,10 @@ void ClusterClock::Update(Now now, const ring::Layout* layout, NodeId self) {
     agreed = votes.empty() ? *floor_ : median(votes);
   }
   agreed_ = agreed;
+  // A member whose clock is further behind uses the agreed time.
+  const auto slowest_used = std::ranges::upper_bound(clocks, agreed - kTolerance);
+  const Offset slowest = slowest_used == clocks.end() ? agreed : std::min(*slowest_used, agreed);
+  if (!slowest_ || !AreWithin(kSlowestStep, *slowest_, slowest)) slowest_ = slowest;
   const size_t agreeing = count_near(agreed);
   has_majority_ = 2 * agreeing > machines.size();
   had_majority_ |= has_majority_;

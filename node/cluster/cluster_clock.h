@@ -46,6 +46,8 @@ class ClusterClock {
   Offset error() const { return error_; }
   // The own clock is wrong, or no majority decides and clocks disagree, or no second one is known.
   bool is_uncertain() const { return is_uncertain_; }
+  // The offset of the slowest clock that a member uses, to within a quarter of a second.
+  std::optional<Offset> slowest() const { return slowest_; }
 
  private:
   struct Reading {
@@ -71,6 +73,7 @@ class ClusterClock {
   bool is_due_ = true;
   uint64_t layout_version_ = 0;
   Offset error_{};
+  std::optional<Offset> slowest_;
   bool is_uncertain_ = false;
 };
 

@@ -10,6 +10,7 @@
 // an old view reports of old layouts, and the cluster waits.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -37,6 +38,8 @@ struct View {
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
   bool doubts_time = false;
+  // What the slowest of the members' wall clocks shows, less this node's monotonic clock.
+  std::optional<std::chrono::milliseconds> slowest_clock = {};
   // This node has handed over its data, but a waiting order keeps it from removing itself.
   bool is_kept = false;
   // What this node waits for while it is none, for people.

@@ -9,7 +9,6 @@
 
 #include "model/record/record.h"
 #include "model/types/string_notes.h"
-#include "model/types/structures/number.h"
 #include "storage/records/record_codec.h"
 
 namespace eddy::node {
@@ -27,10 +26,10 @@ struct Missed {
 };
 
 // Whether a put replaces this sibling only by dropping it. The others lose by their rank.
-bool NeedsDropping(const lattice::Sibling& sibling) {
-  if (sibling.field.empty())
-    return sibling.chain != 0 && types::TailOfAmount(sibling.value).empty();
-  return !types::IsNoteField(sibling.field);
+bool NeedsDropping(const lattice::Sibling& sibling, const lattice::Sibling& put) {
+  if (types::IsString(sibling) || sibling.field == types::kOriginNoteField) return false;
+  const bool changes_string = sibling.field.empty() || sibling.field == types::kExpiryNoteField;
+  return !changes_string || types::OutlastsSet(sibling, put.timestamp);
 }
 
 // `put`: the sibling that was written; null for a delete.
@@ -56,7 +55,7 @@ Missed FindMissed(const Overwrite& overwrite, const lattice::Record& written,
       if (put != nullptr && types::IsString(sibling)) {
         const types::StringRank rank = types::RankOf(record, sibling);
         if (rank > types::RankOf(written, *put)) missed.winners.push_back(rank);
-      } else if (put == nullptr || NeedsDropping(sibling)) {
+      } else if (put == nullptr || NeedsDropping(sibling, *put)) {
         if (!arrived_before || sibling.timestamp <= put->timestamp) missed.to_drop.insert(dot);
       }
     }

@@ -7,6 +7,7 @@
 #include "model/tables/item_edit.h"
 #include "model/types/string_notes.h"
 #include "node/features/commands/delete_needs_primary.h"
+#include "node/features/commands/unseen_sets.h"
 #include "node/features/leaders/full_replicas.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/log/database_logs.h"
@@ -157,22 +158,24 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
     return Fail(Code::kBusy, "nothing written: the database's consistency has changed; try again",
                 Reason::kSuperseded);
   }
-  storage::EditVerb verb{.words = std::move(words),
-                         .terms = {.author = {lease.actor(), lease.history()},
-                                   .first_counter = *first,
-                                   .dots = dots,
-                                   .timestamp = context.clock.Tick(context.now.wall),
-                                   .now = node_.logs.TimeFor(context, coordination),
-                                   .ttl = bucket.ttl,
-                                   .random = node_.random.Next(),
-                                   .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                                   .keeps_siblings = KeepsSiblings(coordination.bucket, bucket),
-                                   .writes_notes = !bucket.one_order(),
-                                   .writes_receipts = true,
-                                   .allows_notes = true,
-                                   .is_upgraded = context.is_upgraded(),
-                                   .marks_removals = coordination.logged},
-                         .patch_bytes_min = node_.options.patch_bytes_min};
+  storage::EditVerb verb{
+      .words = std::move(words),
+      .terms = {.author = {lease.actor(), lease.history()},
+                .first_counter = *first,
+                .dots = dots,
+                .timestamp = context.clock.Tick(context.now.wall),
+                .now = node_.logs.TimeFor(context, coordination),
+                .ttl = bucket.ttl,
+                .random = node_.random.Next(),
+                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
+                .keeps_siblings = KeepsSiblings(coordination.bucket, bucket),
+                .writes_notes = !bucket.one_order(),
+                .outranks_before = OutrankedBefore(node_.view, coordination.origin),
+                .writes_receipts = true,
+                .allows_notes = true,
+                .is_upgraded = context.is_upgraded(),
+                .marks_removals = coordination.logged},
+      .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;
   verb.round = opened->round;
   verb.remembered_since = opened->remembered_since;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -40,8 +41,11 @@ class StringNotes : public ::testing::Test {
             .dots = dots,
             .timestamp = {(uint64_t{1'000'000} << 16) + 10 * counter_},
             .now = kStart,
-            .writes_notes = true};
+            .writes_notes = true,
+            .outranks_before = horizon_};
   }
+  // The commands that follow are clearly later than all so far.
+  void LetSecondsPass() { horizon_ = TermsFor(a_, 1).timestamp; }
   void Apply(Side* side, const NoteWords& words) {
     Edit(words, TermsFor(*side, DotsFor(words)), &side->record);
   }
@@ -77,6 +81,7 @@ class StringNotes : public ::testing::Test {
   Side a_{{0, 1}};
   Side b_{{0, 2}};
   uint64_t counter_ = 0;
+  Timestamp horizon_;
 };
 
 TEST_F(StringNotes, NoCommandUndoesASetThatItHasNotSeen) {
@@ -97,6 +102,67 @@ TEST_F(StringNotes, NoCommandUndoesASetThatItHasNotSeen) {
       EXPECT_EQ(Merged({"TTL"}), "-1") << words[0];
     }
   }
+}
+
+TEST_F(StringNotes, ASetErasesNoChangeThatIsClearlyLater) {
+  for (const auto& [words, expected] :
+       std::vector<std::pair<NoteWords, std::string>>{{{"APPEND", "0"}, "10"},
+                                                      {{"SET", "2", "XX"}, "2"},
+                                                      {{"INCRBY", "5"}, "1005"},
+                                                      {{"INCRBYFLOAT", "0.5"}, "1000.5"}}) {
+    for (const bool in_script : {false, true}) {
+      Share({"SET", "1"});
+      Apply(&a_, {"SET", "1000"});
+      LetSecondsPass();
+      in_script ? ApplyScript(&b_, {words}) : Apply(&b_, words);
+      EXPECT_EQ(Merged(), expected) << words[0];
+    }
+  }
+}
+
+TEST_F(StringNotes, ASetErasesNoLaterChangeOfAKeyThatWasAbsent) {
+  Apply(&a_, {"SET", "1000"});
+  LetSecondsPass();
+  Apply(&b_, {"INCR"});
+  EXPECT_EQ(Merged(), "1001");
+  Share({"INCR"});
+  EXPECT_EQ(Merged(), "1002");
+
+  Share({"DEL"});
+  Apply(&a_, {"SET", "failed"});
+  LetSecondsPass();
+  Apply(&b_, {"SET", "holder", "NX"});
+  EXPECT_EQ(Merged(), "holder");
+}
+
+TEST_F(StringNotes, ASetWinsOverChangesWithAnEarlierHorizon) {
+  Share({"SET", "1"});
+  LetSecondsPass();
+  Apply(&a_, {"SET", "1000"});
+  Apply(&b_, {"APPEND", "0"});
+  Apply(&b_, {"INCR"});
+  Apply(&b_, {"EXPIRE", "100"});
+  EXPECT_EQ(Merged(), "1000");
+  EXPECT_EQ(Merged({"TTL"}), "-1");
+}
+
+TEST_F(StringNotes, ALaterExpiryAppliesToAnUnseenSetUnlessThatHadExpired) {
+  Share({"SET", "old"});
+  Apply(&a_, {"SET", "new"});
+  LetSecondsPass();
+  Apply(&b_, {"EXPIRE", "100"});
+  EXPECT_EQ(Merged(), "new");
+  EXPECT_EQ(MergedLifetime().visible_until, kStart + std::chrono::seconds(100));
+
+  Share({"SET", "old"});
+  lattice::Sibling expired{.dot = {a_.actor, counter_ + 1},
+                           .timestamp = TermsFor(a_, 1).timestamp,
+                           .expires_at = kStart,
+                           .value = "new"};
+  a_.record.Put(a_.record.context(), std::move(expired), {});
+  LetSecondsPass();
+  Apply(&b_, {"EXPIRE", "100"});
+  EXPECT_EQ(Merged({"EXISTS"}), "0");
 }
 
 TEST_F(StringNotes, AScriptsSetIsDerivedOnlyIfItHasReadTheKey) {

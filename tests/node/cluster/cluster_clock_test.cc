@@ -55,6 +55,15 @@ TEST_F(ClusterClockTest, KeepsItsOwnTimeWhileTheMajorityIsClose) {
   EXPECT_FALSE(clock_.is_uncertain());
 }
 
+TEST_F(ClusterClockTest, TheSlowestClockIsOneThatAMemberUses) {
+  const auto slowest_time = [&] { return WallTime(*clock_.slowest() + seconds(100)); };
+  Hear(2, seconds(1));
+  Hear(3, seconds(-5));
+  EXPECT_EQ(slowest_time(), kRight - seconds(5));
+  Hear(3, hours(-2));
+  EXPECT_EQ(slowest_time(), kRight);
+}
+
 TEST_F(ClusterClockTest, AClockBehindTheStoredTimeCountsOnlyInAMajority) {
   ClusterClock clock(kRight - hours(1));
   const auto hear = [&](uint64_t peer) {

@@ -29,6 +29,8 @@ struct FocusedHunt {
 
 constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "stage-mute", .focus = "leave", .nodes = 4},
+    {.bug = "set-erases-later", .focus = "split", .nodes = 5},
+    {.bug = "runs-behind-failure", .focus = "split"},
     {.bug = "promise-forgotten", .focus = "reset", .linearizable = true},
     {.bug = "votes-for-all", .focus = "split", .linearizable = true},
     {.bug = "commit-repeats", .focus = "none", .linearizable = true},

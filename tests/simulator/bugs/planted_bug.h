@@ -133,6 +133,8 @@ enum class PlantedBug : uint16_t {
   kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
   kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
   kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
+  kSetErasesLater,     // a SET wins over every change that has not seen it, however late
+  kRunsBehindFailure,  // a connection does not notice a temporary error, and runs what is behind it
   kExpiryIsValue,      // a change of the expiry writes the value again
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
@@ -449,6 +451,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "return-unheard",
                         "fallback-at-once",
                         "derived-is-new",
+                        "set-erases-later",
+                        "runs-behind-failure",
                         "expiry-is-value",
                         "tokens-rounded",
                         "generation-unchecked",

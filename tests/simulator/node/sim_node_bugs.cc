@@ -118,6 +118,11 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         edit->terms.last_writer_wins = false;
       }
       return true;
+    case PlantedBug::kSetErasesLater:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
+        edit->terms.outranks_before = {};
+      }
+      return true;
     case PlantedBug::kExpiryIsValue:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
         if (UnpackWords(edit->words)->front().contains("EXPIRE")) edit->terms.writes_notes = false;

@@ -33,6 +33,9 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().focus == "split" || plan().focus == kFocusWrongClock) {
     judges_.push_back(MakeExpiryJudge(this));
   }
+  const bool keeps_keys = !plan().redis->cache && !plan().FlushesDatabase();
+  if (keeps_keys && plan().focus == "split") judges_.push_back(MakeLaterChangeJudge(this));
+  if (keeps_keys && plan().seed % 3 != 0) judges_.push_back(MakeSlotJudge(this));
   if (plan().focus == kFocusFreeze) judges_.push_back(MakeWorkerJudge(this));
   if (plan().redis->linearizable() && random_.Chance(1, 2)) judges_.push_back(MakeTokenJudge(this));
   if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));

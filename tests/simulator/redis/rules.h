@@ -13,8 +13,8 @@ enum class Rule : uint8_t {
   kBatches,       // a transaction or script is stored whole or not at all
   kMoves,         // so are SMOVE and MSET within one slot; LMOVE across slots loses nothing
   kRefusals,      // a retriable error means that nothing changed
-  kOrder,         // a connection's commands on one key, or in one log, take effect in order
-  kOverwrites,    // SET replaces all that was acknowledged before it
+  kOrder,         // a connection's commands in one hash slot take effect in order
+  kOverwrites,    // SET replaces all that was acknowledged before it, and no clearly later change
   kLinearizable,  // all commands on a key, while all nodes see each other
   kHandover,      // the same through orderly stops and changes of members
   kWaiting,       // blocked clients are served soon, and in the order of their arrival

@@ -342,6 +342,12 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
       told(std::move(reply));
     };
   }
+  if (setting_.bug == PlantedBug::kRunsBehindFailure && request->key.starts_with("{slot")) {
+    *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
+      if (reply.error) reply.error->code = Code::kConflict;
+      told(std::move(reply));
+    };
+  }
   if (setting_.bug == PlantedBug::kReplyLost && random_.Chance(1, 20)) {
     *done = [untold = std::move(*done)](wire::ClientReply&&) {};
   }

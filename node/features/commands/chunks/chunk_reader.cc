@@ -11,6 +11,7 @@
 #include "base/text/words.h"
 #include "model/types/command.h"
 #include "node/features/commands/chunks/large_command.h"
+#include "node/features/commands/unseen_sets.h"
 #include "node/features/log/database_logs.h"
 #include "node/inbox.h"
 #include "storage/records/key.h"
@@ -171,6 +172,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
                          .keeps_siblings = KeepsSiblings(run.coordination().bucket, properties),
                          .writes_notes = !properties.one_order(),
+                         .outranks_before = OutrankedBefore(node_.view, run.coordination().origin),
                          .allows_notes = true,
                          .is_upgraded = context.is_upgraded(),
                          .marks_removals = run.coordination().logged};

@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/limits.h"
+#include "node/features/commands/unseen_sets.h"
 #include "node/features/log/database_logs.h"
 #include "ring/token.h"
 #include "storage/features/voted/chunk_log.h"
@@ -70,14 +71,16 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   auto records = OpenRecords(context, run);
   if (!records) return std::unexpected(NothingWritten(records.error()));
   const BucketProperties& bucket = node_.buckets.Find(run.coordination().bucket);
-  const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
-                               .now = run.time,
-                               .ttl = bucket.ttl,
-                               .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                               .writes_notes = !bucket.one_order(),
-                               .allows_notes = true,
-                               .is_upgraded = context.is_upgraded(),
-                               .marks_removals = run.coordination().logged};
+  const types::EditTerms terms{
+      .timestamp = context.clock.Tick(context.now.wall),
+      .now = run.time,
+      .ttl = bucket.ttl,
+      .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
+      .writes_notes = !bucket.one_order(),
+      .outranks_before = OutrankedBefore(node_.view, run.coordination().origin),
+      .allows_notes = true,
+      .is_upgraded = context.is_upgraded(),
+      .marks_removals = run.coordination().logged};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.KeepNoEdits();

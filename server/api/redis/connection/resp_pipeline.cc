@@ -148,7 +148,13 @@ void RespPipeline::Gather(Steps run) {
   gathers_ = true;
   alone_ = std::move(run);
   alone_place_ = end_place_;
-  PushPlace().open = 1;
+  PushSteps();
+}
+
+void RespPipeline::PushSteps() {
+  Place& place = PushPlace();
+  place.open = 1;
+  place.has_steps = true;
 }
 
 void RespPipeline::EndGathering() {
@@ -161,6 +167,12 @@ void RespPipeline::BeginAlone() {
   const InputAge::Scope scope(input_age_, PlaceAt(alone_place_).arrival);
   PlaceAt(alone_place_).since = front_->now().monotonic;  // waiting for others is not slow
   auto run = std::exchange(alone_, nullptr);
+  const std::optional<RespSlot> slot = PlaceAt(alone_place_).slot;
+  if (const auto refusal = slot ? failed_slots_.RefusalOf(*slot, alone_place_) : std::nullopt) {
+    run = [text = RespErrorText({.error = refusal}, false)](Finish finish) {
+      finish([&](RespWriter* writer) { writer->Error(text); });
+    };
+  }
   run([anchor = anchor_, number = alone_place_](const Write& write) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
@@ -173,7 +185,7 @@ void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
   const bool is_free = slots_.empty() ? !Awaits() : std::ranges::count(slots_, slot) == 0;
   if (!is_free || slots_.size() >= limits_.operations_max) return RunAlone(std::move(run));
   slots_.push_back(slot);
-  PushPlace().open = 1;
+  PushSteps();
   run([anchor = anchor_, number = end_place_ - 1, slot](const Write& write) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
@@ -250,7 +262,14 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
 
   const uint32_t part = place.operations++;
   const bool may_join_run = MayJoinRun(request);
-  if (!has_log()) return BeginOperation(number, part, std::move(request), may_join_run);
+  if (!has_log()) {
+    const bool may_batch =
+        slot_batching_ != nullptr && place.gather == RespGather::kOne && command_->group != "eddy";
+    return BeginOperation(number, part, std::move(request),
+                          {.may_join_run = may_join_run,
+                           .database = may_batch ? client_->database : 0,
+                           .batch = may_batch ? slot_batching_ : nullptr});
+  }
   CHECK(part == 0);
   const size_t padded = batching_->is_cache ? node::PaddedBytesOf(request) : 0;
   const bool pads = padded > bytes;
@@ -328,8 +347,14 @@ void RespPipeline::Handle::NoteWrite(const wire::ClientReply& reply) const {
 
 void RespPipeline::Handle::NoteFailure(std::string_view error) const {
   if (anchor_ == nullptr || *anchor_ == nullptr) return;
-  RespOrder* const order = (*anchor_)->order_.get();
-  if (order != nullptr && order->steps_at()) order->Fail(*order->steps_at(), error);
+  RespPipeline& pipeline = **anchor_;
+  RespOrder* const order = pipeline.order_.get();
+  if (order != nullptr && order->steps_at()) return order->Fail(*order->steps_at(), error);
+  const bool runs_alone = pipeline.is_alone_ && !pipeline.alone_;
+  const uint64_t place = runs_alone ? pipeline.alone_place_ : place_;
+  if (place < pipeline.first_place_ || place >= pipeline.end_place_) return;
+  if (const auto slot = pipeline.PlaceAt(place).slot)
+    pipeline.failed_slots_.Add(*slot, place, error);
 }
 
 // --- Commands for a replicated log
@@ -431,10 +456,11 @@ void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&&
 // --- Operations
 
 void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
-                                  bool may_join_run) {
+                                  const RespLanes::Company& company) {
+  const RespSlot slot = RespSlotOf(request.bucket, request.key);
   request.connection = client_ == nullptr ? 0 : client_->id;
   if (client_ != nullptr && request.IsWrite()) writes_.NoteRequest(request.bucket, request.key);
-  lanes_.Add({place, part}, std::move(request), may_join_run);
+  lanes_.Add({place, part}, slot, std::move(request), company);
 }
 
 void RespPipeline::SubmitReady() {
@@ -456,9 +482,10 @@ void RespPipeline::Submit(uint64_t place, wire::ClientRequest&& request, RespLan
 void RespPipeline::SettlePart(RespLanes::Part part, wire::ClientReply&& reply,
                               RespLanes::SentAs sent_as) {
   PrefetchObject(PlaceAt(part.place));
-  const bool writes = sent_as == RespLanes::SentAs::kWrite;
+  using enum RespLanes::SentAs;
+  const bool writes = sent_as == kWrite || sent_as == kWriteInGroup;
   if (!writes) outlet_->NoteReply(RespBytesOfReply(reply));
-  if (sent_as == RespLanes::SentAs::kPartOfRun) PlaceAt(part.place).TakeResultOfPart();
+  if (sent_as == kReadInGroup || sent_as == kWriteInGroup) PlaceAt(part.place).TakeResultOfPart();
   TakeReply(part.place, part.number, writes, std::move(reply));
 }
 

@@ -1,9 +1,9 @@
 // One connection's commands on their way through the node. Many are in flight at once and complete
 // in any order, and yet
 //   - replies leave in the order of the commands;
-//   - on any one key, the commands of the connection act one after another, as they would in Redis:
-//     a pipeline of SET, APPEND, GET finds its own writes
-//     (server/api/redis/connection/resp_lanes.h);
+//   - in any one hash slot, the commands of the connection act one after another, as they would in
+//     Redis (server/api/redis/connection/resp_lanes.h), and none runs behind a failed one
+//     (server/api/redis/connection/failed_slots.h);
 //   - in a database with a replicated log, server/api/redis/connection/resp_order.h sends the
 //     commands instead, and none overtakes another one, whatever their keys.
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "server/api/front.h"
 #include "server/api/redis/connection/awaited_writes.h"
+#include "server/api/redis/connection/failed_slots.h"
 #include "server/api/redis/connection/resp_lanes.h"
 #include "server/api/redis/connection/resp_order.h"
 #include "server/api/redis/connection/resp_writer.h"
@@ -83,6 +84,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // arrive together share a request.
   void SubmitReady();
   void AllowReadRuns(bool allowed) { allows_runs_ = allowed; }
+  // Without a log: commands in one hash slot may form batches within these borrowed limits.
+  void AllowSlotBatches(const RespBatchLimits* limits) { slot_batching_ = limits; }
 
   // For the commands that follow; those before keep theirs.
   RespVersion version() const { return version_; }
@@ -120,6 +123,13 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   RespOrder& order();
   // Whether the commands that come now are behind a failure, and have to be refused.
   bool has_failed() const { return order_ != nullptr && order_->has_failed(); }
+  FailedSlots& failed_slots() { return failed_slots_; }
+  // Without a log: whether the current command has become steps that have not ended.
+  bool HasOpenSteps(uint64_t places) {
+    return end_place_ > std::max(places, first_place_) && PlaceAt(end_place_ - 1).has_steps;
+  }
+  // Requires that. They are refused behind a failure in this slot, and their own failure is one.
+  void SetSlotOfSteps(RespSlot slot) { PlaceAt(end_place_ - 1).slot = slot; }
   // Answers the current command with a temporary error.
   void Refuse(std::string_view error);
   // Refuses the commands that wait behind a blocked one, if there are any.
@@ -145,8 +155,9 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // For steps, which send their requests themselves. It may outlive the pipeline.
   class Handle {
    public:
-    explicit Handle(std::shared_ptr<RespPipeline*> anchor, bool only_reads = false)
-        : anchor_(std::move(anchor)), only_reads_(only_reads) {}
+    explicit Handle(std::shared_ptr<RespPipeline*> anchor, bool only_reads = false,
+                    uint64_t place = 0)
+        : anchor_(std::move(anchor)), only_reads_(only_reads), place_(place) {}
     // These two as in AwaitedWrites. They do nothing for a read-only command, although its program
     // is sent as a write.
     void NoteRequest(std::string_view bucket, std::optional<std::string_view> key) const;
@@ -157,9 +168,11 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
    private:
     std::shared_ptr<RespPipeline*> anchor_;
     bool only_reads_;
+    uint64_t place_;  // of steps that run beside others
   };
   Handle handle() const {
-    return Handle(anchor_, command_ != nullptr && (command_->flags & RespCommand::kReadOnly) != 0);
+    return Handle(anchor_, command_ != nullptr && (command_->flags & RespCommand::kReadOnly) != 0,
+                  end_place_);
   }
   // The last reply (as RESP bytes): the connection closes behind it, and no more input is taken.
   void AnswerAndClose(std::string bytes);
@@ -209,6 +222,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     bool is_local = false;  // answered when it was parsed, without a request
     bool closes = false;
     bool silent = false;
+    bool has_steps = false;
+    std::optional<RespSlot> slot;  // of the steps
     uint32_t operations = 0;
     uint32_t open = 0;  // operations that have not ended
     uint32_t failed = 0;
@@ -247,10 +262,11 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
 
   Place& PlaceAt(uint64_t number) { return places_[number & (places_.size() - 1)]; }
   Place& PushPlace();
+  void PushSteps();
 
   bool MayJoinRun(const wire::ClientRequest& request) const;
   void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
-                      bool may_join_run = false);
+                      const RespLanes::Company& company = {});
   void BeginParts();
   void TakeReply(uint64_t number, uint32_t part, bool writes, wire::ClientReply&& reply);
   // Sends the replies and requests that have waited for a reply of the node.
@@ -285,6 +301,9 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   void Submit(uint64_t place, wire::ClientRequest&& request, RespLanes::Queue sent) override;
   void SettlePart(RespLanes::Part part, wire::ClientReply&& reply,
                   RespLanes::SentAs sent_as) override;
+  void NoteFailure(RespSlot slot, uint64_t place, const Error& error) override {
+    failed_slots_.Add(slot, place, error.text);
+  }
 
   // RespOrder::Host.
   bool MaySend(size_t reads) override;
@@ -332,6 +351,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   RespLanes lanes_;
   std::unique_ptr<Parts> parts_;
   bool allows_runs_ = false;
+  const RespBatchLimits* slot_batching_ = nullptr;
+  FailedSlots failed_slots_;
 
   const RespBatchLimits* batching_ = nullptr;
   bool has_successor_ = false;

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/programs/resp_transaction.h"
@@ -133,6 +134,7 @@ class RespSession final : public Session {
       taken += *size;
       parsed_bytes_ += *size;
       if (words.empty()) continue;
+      if (!failed_slots().empty()) failed_slots().NoteParsed(parsed_bytes_);
       pipeline_.BeginCommand(command, has_log ? clients_->BatchingOf(client_.database) : nullptr,
                              taken < input.size());
       Run(command, words);
@@ -141,6 +143,7 @@ class RespSession final : public Session {
     pipeline_.SubmitReady();
     outlet_->Hold(pipeline_.memory_bytes());
     left_bytes_ = input.size() - taken;
+    if (!failed_slots().empty()) NoteErrorsLeft(left_bytes_);
     if (left_bytes_ == 0 && awaiting()) turn_.NoteWaiting(now, pipeline_.unanswered());
     ReviewTurn();
     return taken;
@@ -163,6 +166,7 @@ class RespSession final : public Session {
     const uint64_t answered = pipeline_.places() - pipeline_.unanswered();
     turn_.NoteReplies(answered - std::exchange(answered_, answered), outlet_->unsent_bytes());
     ReviewTurn();
+    if (!failed_slots().empty() && !pipeline_.closed()) NoteErrorsLeft(outlet_->UnreadBytes());
     if (!pipeline_.has_failed() || pipeline_.Awaits() || pipeline_.closed()) return;
     const size_t unread = outlet_->UnreadBytes();
     pipeline_.order().NoteAnswered({.parsed = parsed_bytes_, .arrived = parsed_bytes_ + unread});
@@ -181,6 +185,29 @@ class RespSession final : public Session {
   }
 
  private:
+  FailedSlots& failed_slots() { return pipeline_.failed_slots(); }
+
+  void NoteErrorsLeft(size_t unread_bytes) {
+    failed_slots().NoteAnswered(pipeline_.places() - pipeline_.unanswered(),
+                                parsed_bytes_ + unread_bytes);
+  }
+
+  RespSlot SlotOfCommand(const RespCommand& command,
+                         std::span<const std::string_view> words) const {
+    const std::string bucket = node::BucketTable::RedisBucket(client_.database);
+    std::optional<RespSlot> slot;
+    const auto add = [&](std::string_view key) {
+      const RespSlot own = RespSlotOf(bucket, key);
+      slot = slot.value_or(own) == own ? own : RespSlot::kAll;
+    };
+    if (bucket.starts_with(ring::kTogetherPrefix)) return RespSlotOf(bucket, {});
+    for (const RespKey& key : RespKeysOf(command, words)) add(key.key);
+    if (command.name == "EXEC" && client_.transaction != nullptr) {
+      for (const std::string& key : client_.transaction->keys) add(key);
+    }
+    return slot.value_or(RespSlot::kAll);
+  }
+
   bool MayRunInTurn(MonotonicTime now, const RespCommand* command, RespTurns::Command work) {
     if (command == nullptr || pipeline_.has_failed()) return true;
     if (const RespTransaction* const transaction = client_.transaction.get()) {
@@ -215,23 +242,46 @@ class RespSession final : public Session {
     const bool is_subscription = command != nullptr && command->name.ends_with("SUBSCRIBE");
     const bool has_subscription = clients_->subscriptions().IsWaiting(client_);
     if (is_subscription || has_subscription) return is_subscription && has_subscription;
-    if (!has_log) return !pipeline_.has_slots() || IsScript(command);
+    if (!has_log) {
+      // Gathered scripts and the waits of a tracking client could not be refused once they are
+      // parsed, and they would wait for the earlier commands anyway.
+      if (IsScript(command)) return pipeline_.has_slots() || pipeline_.gathers();
+      const bool is_tracked_wait =
+          command != nullptr &&
+          ((command->flags & RespCommand::kBlocks) != 0 || command->NamesStreams()) &&
+          clients_->tracking().ModeOf(client_) != nullptr;
+      return !pipeline_.has_slots() && !is_tracked_wait;
+    }
     return command == nullptr || pipeline_.order().MayFollow(*command) ||
            RespIsQueued(client_, *command) ||
            (command->name == "SELECT" && RespSelectsOwnDatabase(client_, words.back()));
   }
 
   // Empty: neither an earlier failure nor a stall of this node keeps a command from running.
-  std::string TemporaryRefusal() {
+  std::string TemporaryRefusal(const RespCommand& command,
+                               std::span<const std::string_view> words) {
     if (pipeline_.has_failed()) return RespErrorText(pipeline_.order().Refusal(), false);
-    const auto late = front_->RefuseIfLate();
-    return late ? RespErrorText({.error = late}, false) : std::string();
+    std::optional<Error> refusal;
+    if (!failed_slots().empty()) {
+      refusal = failed_slots().RefusalOf(SlotOfCommand(command, words), pipeline_.places());
+    }
+    if (!refusal) {
+      refusal = front_->RefuseIfLate();
+      if (refusal && !pipeline_.has_log()) {
+        failed_slots().Add(SlotOfCommand(command, words), pipeline_.places(), refusal->text);
+      }
+    }
+    return refusal ? RespErrorText({.error = refusal}, false) : std::string();
   }
 
   void Run(const RespCommand* command, std::span<const std::string_view> words) {
     client_.active_at = front_->now().monotonic;
     clients_->CountCommand();
     pipeline_.AllowReadRuns(clients_->sends_read_runs);
+    if (!pipeline_.has_log()) {
+      pipeline_.AllowSlotBatches(pipeline_.is_pipelined() ? clients_->BatchingOf(client_.database)
+                                                          : nullptr);
+    }
     pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
     command == nullptr ? RunUnknown(words) : RunKnown(command, words);
     pipeline_.EndCommand();
@@ -270,7 +320,7 @@ class RespSession final : public Session {
         RespDenial(options_.authority, RespAskerOf(client_), *command, words);
     const bool runs_now =
         denied.empty() && !MayRunLate(*command) && !RespIsQueued(client_, *command);
-    const std::string refusal = runs_now ? TemporaryRefusal() : std::string();
+    const std::string refusal = runs_now ? TemporaryRefusal(*command, words) : std::string();
     if (!denied.empty() || !refusal.empty()) {
       // As in Redis, a refused EXEC ends the transaction.
       if (command->name == "EXEC") client_.transaction.reset();
@@ -304,7 +354,15 @@ class RespSession final : public Session {
     }
     if (!RespQueue(call)) {
       const uint64_t places = pipeline_.places();
+      // EXEC ends the transaction that has its keys.
+      const auto slot_of_exec =
+          client_.transaction != nullptr && command->name == "EXEC" && !pipeline_.has_log()
+              ? std::optional(SlotOfCommand(*command, words))
+              : std::nullopt;
       if (clients_->tracking().empty() || !RespRunOwnWrite(call)) command->handler(call);
+      if (runs_now && pipeline_.HasOpenSteps(places)) {
+        pipeline_.SetSlotOfSteps(slot_of_exec ? *slot_of_exec : SlotOfCommand(*command, words));
+      }
       pipeline_.TakeTime(*command, words, places);
     }
     if (!clients_->tracking().empty()) clients_->tracking().Note(call);

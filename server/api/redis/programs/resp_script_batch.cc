@@ -85,6 +85,7 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
   const wire::ClientReply& reply = replies[0];
   if (NeedsOneByOne(*batch, reply))
     co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
+  if (reply.error && RespIsTemporary(*reply.error)) way.pipeline().NoteFailure(reply.error->text);
   way.Finish([&](RespWriter* writer) {
     if (!reply.error) return writer->Raw(reply.result);
     const bool starting =

@@ -1,7 +1,7 @@
 eddy_test(resp_test IN resp_test
   SOURCES lua/lua_test.cc
           redis_model.cc programs/resp_blocking_test.cc control/resp_cluster_test.cc pubsub/resp_events_test.cc resp_fakes.cc
-          connection/resp_parser_test.cc
+          connection/resp_lanes_test.cc connection/resp_parser_test.cc
           programs/resp_batch_test.cc connection/resp_order_test.cc connection/resp_read_run_test.cc
           connection/resp_pipeline_test.cc connection/resp_session_test.cc
           resp_ports_test.cc control/resp_sentinel_test.cc connection/resp_turns_test.cc

@@ -61,12 +61,16 @@ std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeMemberJudge(RedisContext* context);
+// Requires that no key is evicted or flushed.
+std::unique_ptr<RedisJudge> MakeSlotJudge(RedisContext* context);
 // These three require context->ordered().
 std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeHistoryJudge(RedisContext* context);
 // Requires that, or a run whose only faults are partitions.
 std::unique_ptr<RedisJudge> MakeExpiryJudge(RedisContext* context);
+// Requires a run whose only faults are partitions.
+std::unique_ptr<RedisJudge> MakeLaterChangeJudge(RedisContext* context);
 // Requires a run whose only faults are frozen processes.
 std::unique_ptr<RedisJudge> MakeWorkerJudge(RedisContext* context);
 // Requires a plan with a cache.

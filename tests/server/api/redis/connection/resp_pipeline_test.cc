@@ -12,7 +12,7 @@ namespace {
 using Command = std::vector<std::string>;
 
 rc::Gen<std::string> GenKey() {
-  return rc::gen::elementOf(std::vector<std::string>{"a", "b", "c", "{a}d", "e"});
+  return rc::gen::elementOf(std::vector<std::string>{"a", "b", "{a}c", "{a}d", "e"});
 }
 
 rc::Gen<std::string> GenValue() {

@@ -275,7 +275,7 @@ TEST_F(RespSessionTest, AsksManyKeysAtOnceAndNoMoreThanItsWindow) {
 TEST_F(RespSessionTest, TakesNoMoreInputThanItsPipelineHolds) {
   FakeConnection connection(&front_, {.pipeline = {.commands_max = 5}});
   std::string input;
-  for (int i = 0; i < 20; ++i) input += "GET a\r\n";
+  for (int i = 0; i < 20; ++i) input += std::string("GET ") + static_cast<char>('a' + i) + "\r\n";
   connection.Receive(input);
   connection.Turn();
   EXPECT_EQ(front_.pending(), 5u);
@@ -408,13 +408,6 @@ TEST_F(RespSessionTest, AnErrorInvitesARetryOnlyIfNoWriteRunsBehindIt) {
     EXPECT_THAT(first_reply_to("INCR a\r\nSET b", code), StartsWith("-EDDYREFUSED refused"));
     EXPECT_EQ(Send(" 1\r\n"), "+OK\r\n");
   }
-}
-
-TEST_F(RespSessionTest, NoCommandRunsBehindAFailedOneOnItsKey) {
-  front_.AnswerNext(Failure(Code::kTimeout, "late"));
-  EXPECT_THAT(Send("LRANGE jobs 0 9\r\nLTRIM jobs 10 -1\r\n"),
-              testing::AllOf(StartsWith("-TIMEOUT"), HasSubstr("-TRYAGAIN nothing done")));
-  EXPECT_EQ(front_.requests().size(), 1U);
 }
 
 TEST_F(RespSessionTest, RefusesAcrossSlotsWhatCouldLoseAnotherClientsWrite) {
