@@ -49,6 +49,7 @@ enum class Reason : uint8_t {
   kNoSuchTable = 10,  // the cluster has no table of that name
   kNoPrimary = 11,    // it depends on a key whose primary replicas this node cannot reach
   kCounting = 12,     // the replicas have not counted their keys since their start
+  kReplyLost = 13,    // the command has run, but its long reply is no longer stored
 };
 
 struct Error {

@@ -6,7 +6,6 @@
 
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
-#include "node/routing/lost_reply.h"
 #include "node/routing/parked_requests.h"
 #include "wire/named_quorum.h"
 
@@ -190,7 +189,8 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   // outcome of a command with a long reply stays unknown.
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
       (!origin_.command.repeated || error->reason == Reason::kSuperseded ||
-       (error->text != kLostReply && AwaitsDecision(origin_, routing_, context.now.monotonic))) &&
+       (error->reason != Reason::kReplyLost &&
+        AwaitsDecision(origin_, routing_, context.now.monotonic))) &&
       context.now.monotonic < context.DeadlineOf(origin_, deadline_)) {
     leaders::Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)});
     return true;

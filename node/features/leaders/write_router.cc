@@ -11,7 +11,6 @@
 #include "node/quorum/writes.h"
 #include "node/routing/coordinator_choice.h"
 #include "node/routing/forward_op.h"
-#include "node/routing/lost_reply.h"
 #include "ring/token.h"
 #include "storage/features/log/log_outcomes.h"
 
@@ -294,7 +293,7 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
   if (!reply.error) return false;
   const bool is_superseded = reply.error->reason == Reason::kSuperseded;
   const bool is_unknown = reply.error->code == Code::kUnknownOutcome;
-  const bool is_done = reply.error->text == kLostReply;
+  const bool is_done = reply.error->reason == Reason::kReplyLost;
   const bool is_undecided = (is_unknown || origin.command.repeated) && !is_done &&
                             AwaitsDecision(origin, {.has_log = true}, context.now.monotonic);
   if (!is_superseded && !is_undecided) return false;

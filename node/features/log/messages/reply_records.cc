@@ -6,7 +6,6 @@
 
 #include <fmt/core.h>
 
-#include "node/routing/lost_reply.h"
 #include "ring/token.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -57,7 +56,7 @@ void ReplyRecords::Delete(RequestId request, LogEntry* entry) const {
 
 wire::ClientReply ReplyRecords::ReplyIn(std::string_view record) {
   if (const auto reply = storage::OnlyValueIn(record)) return {.result = std::string(*reply)};
-  return {.error = Error{Code::kUnknownOutcome, std::string(kLostReply)}};
+  return {.error = Error{Code::kUnknownOutcome, std::string(kLostReply), Reason::kReplyLost}};
 }
 
 void ReplyRecords::AnswerFromQuorum(OpContext& context, RequestId request,

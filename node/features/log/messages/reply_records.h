@@ -13,6 +13,10 @@
 
 namespace eddy::node {
 
+// The text of Reason::kReplyLost. Nodes of version 0.6 recognise that error by it.
+inline constexpr std::string_view kLostReply =
+    "it was done, and the record of its reply is gone; read the key before you repeat it";
+
 class ReplyRecords {
  public:
   ReplyRecords(const Services& services, std::string_view database)
@@ -22,7 +26,7 @@ class ReplyRecords {
   void Write(RequestId request, std::string_view reply, WallTime now, LogEntry* entry) const;
   void Delete(RequestId request, LogEntry* entry) const;
 
-  // The reply in an encoded record, or an error with kLostReply.
+  // The reply in an encoded record, or an error with Reason::kReplyLost.
   static wire::ClientReply ReplyIn(std::string_view record);
   // Reads the record from a quorum, and answers `resent`. Requires that its entry is applied.
   void AnswerFromQuorum(OpContext& context, RequestId request, const Coordination& resent);

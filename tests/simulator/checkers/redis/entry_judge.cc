@@ -13,7 +13,7 @@
 
 #include <fmt/core.h>
 
-#include "node/routing/lost_reply.h"
+#include "node/features/log/messages/reply_records.h"
 #include "tests/simulator/checkers/redis/redis_judge.h"
 
 namespace eddy::sim {
