@@ -10,7 +10,7 @@ eddy_library(eddy_node
           health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc
           hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc hinted_handoff/hint_notices.cc
           moves/epoch_fence.cc moves/move_notices.cc moves/partition_mover.cc moves/whole_ring_move.cc
-          quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
+          quorum/actor_lease.cc quorum/batch_write.cc quorum/drafts.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
           quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
           quorum/write_context.cc quorum/writes.cc
           routing/bucket.cc routing/bucket_regions.cc routing/coordinator_choice.cc routing/forward_op.cc routing/lost_data.cc
@@ -37,11 +37,11 @@ eddy_library(eddy_node
           features/commands/transactions/ask.cc features/commands/transactions/finish_op.cc features/commands/transactions/key_trial.cc
           features/commands/transactions/transaction_op.cc features/commands/transactions/transactions.cc
           features/commands/transactions/unsettled_keys.cc
-          features/leaders/batch_journal.cc features/leaders/command_ids.cc features/leaders/confirmations.cc
-          features/leaders/crash_recovery.cc features/leaders/hang_detector.cc features/leaders/leader_choice.cc
+          features/leaders/command_ids.cc features/leaders/confirmations.cc
+          features/leaders/hang_detector.cc features/leaders/leader_choice.cc
           features/leaders/leader_path.cc features/leaders/leadership.cc features/leaders/outcome_op.cc features/leaders/receipts.cc
           features/leaders/copy_count.cc features/leaders/full_replicas.cc features/leaders/recent_moves.cc features/leaders/resender.cc
-          features/leaders/rollback_op.cc features/leaders/write_lanes.cc features/leaders/write_router.cc
+          features/leaders/write_lanes.cc features/leaders/write_router.cc
           features/listing/chunk_page.cc features/listing/dropped_rows.cc features/listing/item_list.cc features/listing/key_count.cc
           features/listing/key_list.cc features/listing/range_page.cc features/listing/row_list.cc routing/row_rules.cc
           features/log/append_op.cc features/log/clearing_sweeps.cc features/log/cold_read.cc features/log/connection_order.cc
@@ -50,7 +50,7 @@ eddy_library(eddy_node
           features/log/move_holds.cc features/log/replica_backlog.cc features/log/vote_patches.cc
           features/log/messages/direct_messages.cc features/log/messages/log_messages.cc features/log/messages/log_pages.cc
           features/log/messages/page_reads.cc features/log/messages/reply_records.cc
-          features/regions/dropped_hints.cc features/regions/far_sends.cc features/regions/home_reports.cc features/regions/homes.cc
+          features/regions/dropped_hints.cc features/regions/home_reports.cc features/regions/homes.cc
           features/regions/link_window.cc features/regions/outbox.cc features/regions/parcel_receiver.cc features/regions/parcel_sender.cc
           features/regions/recent_patches.cc features/regions/region_lag.cc features/regions/region_queue.cc
           features/regions/region_waits.cc features/regions/regions.cc features/regions/vote_lease.cc

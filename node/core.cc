@@ -53,8 +53,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       topology(Alone(std::move(self), options.partition_bits), &peers),
       budget(options.background),
       lease(identity.lease, identity.history, identity.round_floor),
-      receipts(identity.resend.revoked),
-      journal(lease.lease().boot, identity.resend.single_copy_buckets),
+      receipts(std::move(identity.revoked_lives)),
       outbox(lease.lease().boot, std::move(identity.outbox)),
       buckets(std::move(bucket_table)),
       background(options, topology, buckets, static_cast<uint32_t>(random.Next()), identity),
@@ -63,7 +62,6 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       operations_(options_, static_cast<uint32_t>(random_.Next()),
                   [this](const std::string& key) { commands_.room().Change(key); }),
       leases_(quorum_services_, identity.node, std::move(identity.witnessed)),
-      recovery_(services_, identity.resend, view.layouts ? view.layouts->epoch() : 0),
       removals_(background.setting(), view_, identity),
       health_(services_,
               {peers, router.leadership(), readiness_, background.mender(), commands_.blocking(),
@@ -97,12 +95,13 @@ void Node::Core::BeginAdmittedWrites(Now now) {
 
 void Node::Core::Resume(OpContext& context) {
   if (background.caches().has_admitted() || inbox_.HasResends() || commands_.HasWork(context) ||
-      router.has_work() || regions_.active()) {
+      router.has_work() || regions_.active() || drafts.has_lost()) {
     ResumeWork(context);
   }
 }
 
 void Node::Core::ResumeWork(OpContext& context) {
+  if (drafts.has_lost()) ForgetLostDrafts();
   if (background.caches().has_admitted()) BeginAdmittedWrites(context.now);
   if (inbox_.HasResends()) resender_.TakeInbox(context);
   commands_.Advance(context);
@@ -221,6 +220,9 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
           ? 0
           : receipts.Note(context.now.monotonic, peers.IsReplaced(from, context.now.monotonic),
                           &request);
+  if (request.confirmer == id()) {
+    context.Send(from, wire::WriteReply{.op = request.op, .is_arrival = true});
+  }
   if (!HasSoundKeys(request) || !IsDurability(request.durability) ||
       !MayBeHintedFor(request.hint_for)) {
     counters.Add(Count::kRefusedMalformed);
@@ -251,10 +253,6 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
   if (Background::IsMine(reply.op)) return background.Receive(context, from, std::move(reply));
   if (Regions::IsMine(reply.op)) return regions_.Receive(context, from, std::move(reply));
-  if (recovery_.active() && operations_.Find<RollbackOp>(reply.op) != nullptr) {
-    return With<RollbackOp>(
-        reply.op, [&](RollbackOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
-  }
   if (operations_.Find<ElectOp>(reply.op) != nullptr) {
     return With<ElectOp>(
         reply.op, [&](ElectOp& op) { return op.OnReadReply(context, from, std::move(reply)); });
@@ -390,7 +388,6 @@ void Node::Core::Handle(OpContext& context, PeerIndex from,
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {
   leases_.Receive(context, from, answer);
-  recovery_.Receive(context, from, answer);
   FollowReadiness();
 }
 
@@ -405,6 +402,16 @@ void Node::Core::StoreFailed(const Error& error) {
   outbox.BeginLife();
   layouts_.mover().NoteStoreFailure();
   commands_.executor().chunks().NoteMissedWrites();
+}
+
+// As after a failed write, other replicas may have dots of this node that its store lacks.
+void Node::Core::ForgetLostDrafts() {
+  counters.Add(Count::kHistoriesBegun);
+  lease.BeginHistory();
+  outbox.BeginLife();
+  for (const std::string& key : drafts.TakeLost()) {
+    commands_.executor().chunks().InvalidateIndex(storage::KeyWithoutChunk(key));
+  }
 }
 
 void Node::Core::Complete(Now now, storage::StoreResult&& result) {
@@ -464,7 +471,6 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
   }
   NoteConnectionChanged(peer);
   health_.hangs().Heard(now.monotonic, peer);
-  recovery_.PeerUp(context, peer);
   FollowReadiness();
   router.Reset(peer);
   commands_.blocking().NoteNewLeaders();
@@ -493,8 +499,8 @@ void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
 
 void Node::Core::FollowReadiness() {
   if (readiness_.TakeStart()) background.Begin();
-  background.Pause(readiness_.doubts_records());
-  regions_.Pause(!readiness_.has_started() || readiness_.doubts_records());
+  background.Pause(readiness_.has_missed_removal());
+  regions_.Pause(!readiness_.has_started() || readiness_.has_missed_removal());
   health_.UpdateStanding();
 }
 
@@ -511,7 +517,6 @@ void Node::Core::Tick(Now now) {
   removals_.Tick(context);
   health_.Tick(context);
   receipts.Tick(now.monotonic);
-  journal.Tick(now.monotonic, readiness_.is_stopping(), !hints.empty(), &effects);
   commands_.unsettled().Tick(context);
   operations_.OnTick(context);
   logs_.Tick(context);
@@ -519,7 +524,6 @@ void Node::Core::Tick(Now now) {
   layouts_.ReportProgress(context, operations() == 0);
   background.Tick(context);
   leases_.Tick(context);
-  recovery_.Tick(context);
   resender_.Tick(now.monotonic);
   budget.Tick(now.monotonic);
   background.Run(context);

@@ -14,8 +14,6 @@
 #include "node/cluster/gossiper.h"
 #include "node/cluster/view.h"
 #include "node/features/commands/commands.h"
-#include "node/features/leaders/batch_journal.h"
-#include "node/features/leaders/crash_recovery.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/leaders/resender.h"
 #include "node/features/leaders/write_router.h"
@@ -31,6 +29,7 @@
 #include "node/operation.h"
 #include "node/operations.h"
 #include "node/quorum/actor_lease.h"
+#include "node/quorum/drafts.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/quorum/writes.h"
 #include "node/readiness.h"
@@ -93,7 +92,7 @@ class Node::Core final : public Router {
   WriteRouter router{&peers, lease.lease().boot};
   ScriptTime scripts;
   Receipts receipts;
-  BatchJournal journal;
+  Drafts drafts;
   Outbox outbox;
   BucketTable buckets;
   Background background;
@@ -115,7 +114,7 @@ class Node::Core final : public Router {
                      router,
                      health_.hangs(),
                      receipts,
-                     journal,
+                     drafts,
                      outbox,
                      operations_.recent(),
                      parked_,
@@ -135,7 +134,6 @@ class Node::Core final : public Router {
   // Must be called before the effects are taken.
   void EndTurn() {
     commands_.EndTurn(peers, &effects);
-    journal.EndTurn(&effects);
     outbox.EndTurn(&effects);
     if (regions_.active()) [[unlikely]]
       EndTurnOfRegions();
@@ -143,6 +141,9 @@ class Node::Core final : public Router {
       EndTurnOfCaches();
     if (direct_messages_.added_at()) [[unlikely]]
       EndTurnOfMessages();
+    if (drafts.has_lost()) [[unlikely]]
+      ForgetLostDrafts();
+    drafts.Admit(&effects.verbs, lease.history());
   }
   DirectMessages& direct_messages() { return direct_messages_; }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
@@ -164,6 +165,7 @@ class Node::Core final : public Router {
   [[gnu::noinline]] void EndTurnOfCaches();
   [[gnu::noinline]] void EndTurnOfMessages();
   [[gnu::noinline]] void ResumeWork(OpContext& context);
+  [[gnu::noinline]] void ForgetLostDrafts();
   void BeginAdmittedWrites(Now now);
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
@@ -263,13 +265,12 @@ class Node::Core final : public Router {
   const QuorumServices quorum_services_{options_, topology, view_, lease, operations_, random_};
   DatabaseLogs logs_{services_, &background};
   LeaseKeeper leases_;
-  CrashRecovery recovery_;
   RemovalRounds removals_;
   Resender resender_{services_};
   Writes writes_{quorum_services_};
   Commands commands_{services_};
   Regions regions_{services_, &outbox, &background};
-  Readiness readiness_{services_, &leases_, &recovery_, &removals_};
+  Readiness readiness_{services_, &leases_, &removals_};
   HealthKeeper health_;
   LayoutFollower layouts_{
       services_,

@@ -91,7 +91,7 @@ struct EndedPart {
 };
 
 struct Inbox;
-class BatchJournal;
+class Drafts;
 class HangDetector;
 class Outbox;
 class ParkedRequests;
@@ -115,7 +115,7 @@ struct OpContext {
   WriteRouter& router;
   HangDetector& hangs;
   Receipts& receipts;
-  BatchJournal& journal;
+  Drafts& drafts;
   Outbox& outbox;
   RecentRequests& recent;
   ParkedRequests& parked;

@@ -14,7 +14,6 @@
 #include "node/features/commands/digest_read.h"
 #include "node/features/leaders/copy_count.h"
 #include "node/features/leaders/outcome_op.h"
-#include "node/features/leaders/rollback_op.h"
 #include "node/features/listing/range_page.h"
 #include "node/features/log/append_op.h"
 #include "node/features/log/cold_read.h"
@@ -41,10 +40,9 @@ inline Error TooManyOperations() {
 
 class Operations final : public QuorumOperations {
  public:
-  using Operation =
-      std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead, ServedRead,
-                   ServedDigests, ServedWrite, ServedLease, LeaseRow, OutcomeOp, ServedOutcome,
-                   RollbackOp, AppendOp, ColdRead, CopyCount>;
+  using Operation = std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead,
+                                 ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
+                                 OutcomeOp, ServedOutcome, AppendOp, ColdRead, CopyCount>;
   // Called with an encoded key as soon as every read finds a write of this node there. Not for
   // the batch of a run, which knows better which of its keys are worth a look.
   using WriteListener = std::function<void(const std::string&)>;

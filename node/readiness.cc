@@ -47,9 +47,8 @@ bool Readiness::Ready(std::string_view* reason) const {
     return false;
   }
   if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
-  if (recovery_.active()) *reason = "asking the other replicas about its last writes";
   if (rounds_.is_behind()) *reason = rounds_.reason();
-  return leases_.confirmed() && !doubts_records();
+  return leases_.confirmed() && !has_missed_removal();
 }
 
 bool Readiness::RefusesForOldDisk(OpContext& context, PeerIndex from,
@@ -90,7 +89,6 @@ bool Readiness::RefusesWhileRecovering(OpContext& context, PeerIndex from,
   if (const auto* read = std::get_if<wire::ReadRequest>(&message)) {
     context.Send(from, wire::ReadReply{.op = read->op, .error = starting, .record = {}});
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
-    // The rollback could undo it.
     if (write->op != 0) context.Send(from, wire::WriteReply{.op = write->op, .error = starting});
   } else if (const auto* digests = std::get_if<wire::DigestRequest>(&message)) {
     context.Send(from, wire::DigestReply{.op = digests->op, .digests = {}});
@@ -100,7 +98,7 @@ bool Readiness::RefusesWhileRecovering(OpContext& context, PeerIndex from,
   } else if (const auto* outcome = std::get_if<wire::OutcomeRequest>(&message)) {
     context.Send(from, wire::OutcomeReply{.op = outcome->op});
   } else {
-    // The sender asks again; an answer could let it remove what the rollback needs.
+    // The sender asks again; an answer could let it remove a tombstone too early.
     return std::holds_alternative<wire::SweepRequest>(message) ||
            std::holds_alternative<wire::QuietRequest>(message);
   }

@@ -1,5 +1,5 @@
 // Whether a node may serve. It may not before it is a member and its lease is confirmed, nor while
-// a crash or an old disk has left its stored records in doubt. Part of the node, on its thread.
+// an old disk has left its stored records in doubt. Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "node/features/leaders/crash_recovery.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
 #include "node/tombstones/removal_rounds.h"
@@ -17,27 +16,21 @@ namespace eddy::node {
 class Readiness {
  public:
   // Borrows all arguments.
-  Readiness(const Services& services, const LeaseKeeper* leases, const CrashRecovery* recovery,
-            const RemovalRounds* rounds)
-      : view_(services.view),
-        buckets_(services.buckets),
-        leases_(*leases),
-        recovery_(*recovery),
-        rounds_(*rounds) {}
+  Readiness(const Services& services, const LeaseKeeper* leases, const RemovalRounds* rounds)
+      : view_(services.view), buckets_(services.buckets), leases_(*leases), rounds_(*rounds) {}
 
   // As Node::Ready and Node::Exclude.
   bool Ready(std::string_view* reason) const;
   void Exclude(std::string_view reason) { exclusion_ = reason; }
   bool is_member() const { return view_.member && exclusion_.empty(); }
 
-  bool doubts_records() const { return recovery_.active() || rounds_.is_behind(); }
   bool has_missed_removal() const { return rounds_.is_behind(); }
   uint64_t removal_round() const { return rounds_.marks().completed; }
 
   // True: it is too early for this message, which has been refused or dropped.
   bool Refuses(OpContext& context, PeerIndex from, const wire::PeerMessage& message) const {
     if (rounds_.is_alarmed() && RefusesForOldDisk(context, from, message)) return true;
-    const bool is_early = recovery_.active() || (!leases_.MayVote() && AsksForVote(message));
+    const bool is_early = !leases_.MayVote() && AsksForVote(message);
     return is_early && RefusesWhileRecovering(context, from, message);
   }
 
@@ -58,7 +51,6 @@ class Readiness {
   const cluster::View& view_;
   const BucketTable& buckets_;
   const LeaseKeeper& leases_;
-  const CrashRecovery& recovery_;
   const RemovalRounds& rounds_;
   std::string exclusion_;  // empty: none
   bool has_started_ = false;

@@ -1,29 +1,9 @@
 #include "node/write_notes.h"
 
-#include <algorithm>
-
-#include "node/features/leaders/batch_journal.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/regions/outbox.h"
-#include "storage/records/key.h"
 
 namespace eddy::node {
-
-void WriteNotes::OpenJournal(OpContext& context, Write write) {
-  const Coordination& coordination = write.coordination;
-  if (coordination.one_order) return;
-  if (coordination.quorum.w == 1 && coordination.placement.replicas.size() > 1) {
-    context.journal.NoteSingleCopy(storage::BucketIn(coordination.key), context.now.monotonic,
-                                   &context.effects);
-  }
-  // A rollback for another command must not take back only some keys of a batch.
-  const bool must_stay_whole = write.rows() > 1 && coordination.quorum.w > 1 &&
-                               coordination.durability != storage::Durability::kMemory;
-  if (!HasReceipts(coordination) && !must_stay_whole) return;
-  journal_page_ = context.journal.Open(&context.effects);
-  for (size_t row = 0; row < write.rows(); ++row)
-    context.journal.Add(write.key(row), &context.effects);
-}
 
 void WriteNotes::NoteInOutbox(OpContext& context, Write write, bool is_hint) {
   for (size_t row = 0; row < write.rows(); ++row) {
@@ -51,20 +31,6 @@ void WriteNotes::NotePatches(OpContext& context, Write write, std::string_view p
 void WriteNotes::StoreFailed(OpContext& context) const {
   // The other replicas have a write that this one could not send to other regions.
   if (outbox_mark_) context.outbox.BeginLife();
-}
-
-void WriteNotes::CloseJournal(OpContext& context, Write write, Ending ending) {
-  BatchJournal& journal = context.journal;
-  if (ending == Ending::kDone && !journal.stranded().empty()) {
-    for (size_t row = 0; row < write.rows(); ++row) journal.Unstrand(write.key(row));
-  }
-  if (!journal_page_) return;
-  const auto is_cut_off = [&](PeerIndex peer) { return !context.peers.Connected(peer); };
-  if (ending == Ending::kOnlyHere &&
-      std::ranges::any_of(write.coordination.placement.replicas, is_cut_off)) {
-    for (size_t row = 0; row < write.rows(); ++row) journal.Strand(*journal_page_, write.key(row));
-  }
-  journal.Close(*std::exchange(journal_page_, std::nullopt));
 }
 
 void WriteNotes::NoteReplicated(OpContext& context, const wire::WriteRequest& request) {

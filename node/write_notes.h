@@ -1,12 +1,11 @@
-// What a write leaves behind besides its records, so that others can finish or undo it: a page in
-// the journal and receipts for a failover (node/features/leaders/), and a note in the outbox for
-// other regions (node/features/regions/outbox.h). One for each PutOp. Through it, quorum
-// operations and hinted handoff reach those features without including them.
+// What a write leaves behind besides its records, so that others can finish it: receipts for a
+// failover (node/features/leaders/receipts.h), and a note in the outbox for other regions
+// (node/features/regions/outbox.h). One for each PutOp. Through it, quorum operations and hinted
+// handoff reach those features without including them.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,13 +27,16 @@ class WriteNotes {
       return batch != nullptr ? batch->key(row) : coordination.key;
     }
   };
-  enum class Ending : uint8_t { kDone, kOnlyHere, kOther };  // kOnlyHere: and its outcome unknown
 
   // Of the commands whose result a batch is.
   void SetReceipts(std::string receipts) { receipts_ = std::move(receipts); }
 
-  // Call these two before the write's verbs are added to the effects.
-  void OpenJournal(OpContext& context, Write write);
+  // Whether the write is the result of a command that its client's node may send again.
+  bool HasReceipts(const Coordination& coordination) const {
+    return !coordination.one_order && (coordination.origin.command || !receipts_.empty());
+  }
+
+  // Call it before the write's verbs are added to the effects.
   void NoteInOutbox(OpContext& context, Write write, bool is_hint);
   // This node has applied the write. `reply`: what its command answers.
   void CompleteReceipts(Write write, std::string_view reply);
@@ -48,7 +50,6 @@ class WriteNotes {
   }
   // This node's store has failed after the write went to the other replicas.
   void StoreFailed(OpContext& context) const;
-  void CloseJournal(OpContext& context, Write write, Ending ending);
 
   // --- At a replica
 
@@ -68,13 +69,7 @@ class WriteNotes {
   static void NoteHintDelivered(OpContext& context, PeerIndex to);
 
  private:
-  // Whether the write is the result of a command that its client's node may send again.
-  bool HasReceipts(const Coordination& coordination) const {
-    return !coordination.one_order && (coordination.origin.command || !receipts_.empty());
-  }
-
   std::string receipts_;
-  std::optional<uint32_t> journal_page_;
   wire::OutboxMark outbox_mark_;
 };
 

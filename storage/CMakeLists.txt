@@ -10,7 +10,7 @@ eddy_library(eddy_storage
           records/record_sizes.cc records/record_sketch.cc features/log/clearings.cc features/log/log_outcomes.cc features/log/log_row.cc
           census/live_tokens.cc trees/tree_journal.cc
           trees/invertible_filter.cc trees/tree_filters.cc
-          features/outbox_rows.cc features/resend_rows.cc
+          features/outbox_rows.cc features/revoked_rows.cc
           features/voted/outcomes.cc records/record_patch.cc store.cc
           store_writes.cc store_commit.cc pending_results.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
           features/voted/voted.cc

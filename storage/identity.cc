@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "storage/features/chunk_summaries.h"
+#include "storage/features/revoked_rows.h"
 #include "storage/hints/hint_key.h"
 #include "storage/hints/hint_note.h"
 #include "storage/migration.h"
@@ -277,9 +278,9 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
     if (Status read = ReadHints(engine, &identity.hints); !read.has_value()) {
       return std::unexpected(read.error());
     }
-    Result<ResendRows> resend = ReadResendRows(engine);
-    if (!resend.has_value()) return std::unexpected(resend.error());
-    identity.resend = *std::move(resend);
+    auto revoked = ReadRevokedRows(engine);
+    if (!revoked.has_value()) return std::unexpected(revoked.error());
+    identity.revoked_lives = *std::move(revoked);
     Result<OutboxRows> outbox = ReadOutboxRows(engine);
     if (!outbox.has_value()) return std::unexpected(outbox.error());
     identity.outbox = *std::move(outbox);

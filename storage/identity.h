@@ -22,7 +22,7 @@
 //                     (node/quorum/disk_generation.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/features/chunk_summaries.h)
-//   journal/<page>, revoked/<node>, single/<bucket>: see storage/features/resend_rows.h
+//   revoked/<node>: see storage/features/revoked_rows.h
 //   outbox/<page>, outbox-cursors: see storage/features/outbox_rows.h
 //   undo, undo-tick: see storage/features/undo/undo_state.h
 //   expiries          keyspace events that are still to come
@@ -44,7 +44,6 @@
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/features/outbox_rows.h"
-#include "storage/features/resend_rows.h"
 #include "storage/hints/hint_ledger.h"
 
 namespace eddy::storage {
@@ -90,7 +89,7 @@ struct Identity {
   // Partitions whose hash trees the store knows from the start: whoever restores them
   // (storage/trees/kept_trees.h) says so here.
   std::vector<uint32_t> trees = {};
-  ResendRows resend = {};
+  std::map<NodeId, uint64_t> revoked_lives = {};
   OutboxRows outbox = {};
   RemovalMarks removals = {};
   WallTime agreed_time = {};

@@ -28,10 +28,26 @@ Result<std::optional<uint32_t>> FormatInRow(Engine* engine, std::string_view key
   return ByteReader(row).U32();
 }
 
+// Up to version 0.6, a key leader listed the keys that it might have to take back after a crash.
+// After a rollback of the upgrade, that version would believe the outdated lists.
+Status RemoveLeadersJournal(Engine* engine, WriteBatch* rows) {
+  const auto remove = [&](std::string_view key, std::string_view /*value*/) {
+    rows->push_back({Space::kMeta, std::string(key), std::nullopt});
+    return true;
+  };
+  // '0' follows '/'.
+  const Status scanned = engine->Scan(Space::kMeta, "journal/", "journal0", remove);
+  return scanned ? engine->Scan(Space::kMeta, "single/", "single0", remove) : scanned;
+}
+
 }  // namespace
 
 Result<WriteBatch> MigrationOf(Engine* engine, uint32_t format) {
   WriteBatch rows;
+  if (format != 0) {
+    const Status removed = RemoveLeadersJournal(engine, &rows);
+    if (!removed) return std::unexpected(removed.error());
+  }
   uint32_t rows_format = format;
   if (format >= kFirstFormatWithRowsFormat) {
     const auto recorded = FormatInRow(engine, kRowsFormatRow);

@@ -94,7 +94,7 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   if (undo_.active()) SaveMetaRow(call.verb->key);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
-  // Only the journal of a key leader and the outbox do without a sync.
+  // Only the outbox does without a sync.
   const Durability durability =
       call.verb->durability == Durability::kOs ? Durability::kOs : Durability::kSync;
   PendingResults::Waiting& waiting = pending_.Add(call.verb->id, durability);
@@ -156,6 +156,7 @@ bool Store::Execute(const Call& call, const GlanceVerb* glance) {
       cache_.Fetch(std::span(*keys).subspan(i, std::min(kExpectedMax, keys->size() - i)));
     }
     std::string row;
+    if (std::ranges::binary_search(glance->withheld, i)) continue;
     const std::optional<std::string_view> record = AtHand((*keys)[i], &row);
     if (!record) continue;
     result.hashes[i] = RecordDigest(*record);

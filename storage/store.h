@@ -24,6 +24,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -110,6 +111,11 @@ class Store {
   std::optional<StoreResult> PrepareScan(StoreVerb* verb) const;
   void FinishScan(const StoreVerb& verb, StoreResult* page) const;
 
+  // No series of drafts will continue. One is left over only if its last verb was refused.
+  void ForgetDrafts() {
+    if (!drafts_.empty()) drafts_.clear();
+  }
+
   // Writes what Execute staged, as one batch per logging class, and appends the durable results
   // that need no sync. Returns the number of this commit, for Synced; the same number as before
   // when nothing waits for a sync.
@@ -177,6 +183,12 @@ class Store {
     std::optional<Digest> outlined = {};
     size_t outlined_bytes = 0;  // of the record itself
   };
+  // The last record of a series of drafts that continues.
+  struct Draft {
+    uint32_t series = 0;
+    std::string record;
+    uint64_t remembered_since = 0;
+  };
   // A hint of the batches that are being written, for the ledger.
   struct HintChange {
     NodeId owner;
@@ -231,6 +243,8 @@ class Store {
   Step FindPlace(const Call& call, Found* found);
   Step PrepareWrite(const Call& call, Found* found);
   void StageWrite(const Call& call, Found* found);
+  // The third step of a draft.
+  void AnswerDraft(const Call& call, Found* found);
   // Makes a note of the `record` that the verb has made of `stored`, or refuses it, if the owner's
   // hints are full. `offered`: the digest of the verb's own record, if that is needed to decide.
   Status LimitHint(const StoreVerb& verb, std::string_view stored, std::optional<Digest> offered,
@@ -273,7 +287,7 @@ class Store {
   std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
                                      std::string_view after);
   // Before a row changes while the undo log is active. The first returns as UndoLog::NoteChange.
-  bool SaveRecord(const StoreVerb& verb, const Found& found);
+  bool SaveRecord(const Found& found);
   void SaveMetaRow(const std::string& key);
   // Before a row of a table changes to `record`.
   void StageMark(const StoreVerb& verb, const Found& found, std::string_view record);
@@ -329,6 +343,7 @@ class Store {
   // The turn under way: what it writes, and the verbs that wait for that or for a sync.
   StagedWrites turn_;
   PendingResults pending_;
+  std::unordered_map<std::string, Draft> drafts_;  // by the key of the row; lookup only
 
   // Whose dots are ours; none: it has a twin, and the next row of the actor's names another one.
   ActorId actor_;

@@ -6,14 +6,8 @@
 
 namespace eddy::storage {
 
-bool Store::SaveRecord(const StoreVerb& verb, const Found& found) {
-  // A rollback removes a write that was sent again elsewhere, and must not count twice.
-  const auto* const join = std::get_if<JoinVerb>(&verb.action);
-  UndoImage image{found.place.space, found.place.key, found.stored.record};
-  if (join != nullptr && join->replaces) {
-    image.before = std::string_view();
-    image.replacement = std::string_view(found.record);
-  }
+bool Store::SaveRecord(const Found& found) {
+  const UndoImage image{found.place.space, found.place.key, found.stored.record};
   const bool is_saved = undo_.NoteChange(image, found.record);
   CHECK(!is_saved || !found.stored.outlined);
   return is_saved;

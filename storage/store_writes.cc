@@ -56,8 +56,8 @@ bool HasNewValues(std::string_view joined, std::string_view stored) {
 // Removals and most joins have no result before they are durable.
 Stage FirstStageOf(const StoreVerb& verb) {
   const auto* const join = std::get_if<JoinVerb>(&verb.action);
-  const bool is_quiet =
-      join != nullptr ? !join->shows_record : std::holds_alternative<RemoveVerb>(verb.action);
+  const bool is_quiet = join != nullptr ? !join->shows_record && !join->of_draft
+                                        : std::holds_alternative<RemoveVerb>(verb.action);
   return is_quiet ? Stage::kDurable : Stage::kApplied;
 }
 
@@ -193,6 +193,13 @@ Store::Step Store::FindPlace(const Call& call, Found* found) {
     return Step::kRefused;
   }
   found->place = PlaceOf(*call.verb, &found->hint_key);
+  if (call.verb->draft_series != 0 && !drafts_.empty()) {
+    const auto before = drafts_.find(std::string(found->place.key));
+    if (before != drafts_.end() && before->second.series == call.verb->draft_series) {
+      found->stored = {before->second.record, before->second.remembered_since};
+      return Step::kReady;
+    }
+  }
   const Result<bool> loaded = LoadToWrite(*call.verb, found->place, call.fetch, found);
   if (!loaded.has_value()) return RefuseWrite(call, *found, loaded.error());
   return *loaded ? Step::kReady : Step::kLacksRow;
@@ -207,7 +214,11 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
   const bool writes_hint = verb.hint_owner && !std::holds_alternative<RemoveVerb>(verb.action);
   const std::string_view base =
       writes_hint && IsHintNote(stored.record) ? std::string_view() : stored.record;
-  if (base.empty()) stored.remembered_since = minted_ + 1;
+  if (base.empty()) {
+    stored.remembered_since = StoresDraft(verb)
+                                  ? std::get<JoinVerb>(verb.action).of_draft->remembered_since
+                                  : minted_ + 1;
+  }
   found->remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
   // Of a write of our own, the last dot that was minted for it.
   std::optional<lattice::Dot> minted;
@@ -252,7 +263,7 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     return Step::kReady;
   }
   if (refuse_new_values_ && !IsSpared(verb) && std::holds_alternative<JoinVerb>(verb.action) &&
-      HasNewValues(*record, base)) {
+      !StoresDraft(verb) && HasNewValues(*record, base)) {
     return refuse(*refuse_new_values_);
   }
   if (writes_hint) {
@@ -288,8 +299,29 @@ Status Store::LimitHint(const StoreVerb& verb, std::string_view stored,
   return {};
 }
 
+void Store::AnswerDraft(const Call& call, Found* found) {
+  const StoreVerb& verb = *call.verb;
+  const Place& place = found->place;
+  const uint64_t remembered_since = found->stored.remembered_since;
+  // So that the join that stores the draft does not search the engine again.
+  if (found->stored.record.empty() && place.space == Space::kData) cache_.Put(place.key, "", 0);
+  if (verb.is_continued && !found->record.empty()) {
+    drafts_[std::string(place.key)] = {verb.draft_series, found->record, remembered_since};
+  } else if (!drafts_.empty()) {
+    drafts_.erase(std::string(place.key));
+  }
+  call.Answer({.id = verb.id,
+               .record = std::move(found->record),
+               .siblings = found->applied.siblings,
+               .is_draft = true,
+               .reply = std::move(found->applied.reply),
+               .patch = std::move(found->applied.patch),
+               .remembered_since = remembered_since});
+}
+
 void Store::StageWrite(const Call& call, Found* found) {
   const StoreVerb& verb = *call.verb;
+  if (verb.draft_series != 0) return AnswerDraft(call, found);
   const Place& place = found->place;
   const Stored& stored = found->stored;
   Applied& applied = found->applied;
@@ -300,7 +332,7 @@ void Store::StageWrite(const Call& call, Found* found) {
     StoreResult& result = call.results->emplace_back();
     result.id = verb.id;
     const bool is_vote = std::holds_alternative<JoinVerb>(verb.action) && IsLogKey(verb.key);
-    result.record = is_vote ? std::string() : record;
+    result.record = is_vote || StoresDraft(verb) ? std::string() : record;
     result.siblings = applied.siblings;
     result.reply = std::move(applied.reply);
     if (!applied.patch.empty()) result.patch = applied.patch;
@@ -316,7 +348,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
     return;
   }
-  if (undo_.active() && SaveRecord(verb, *found)) logging = Logging::kLogged;
+  if (undo_.active() && SaveRecord(*found)) logging = Logging::kLogged;
   std::optional<Digest> digest;
   if (trees_ != nullptr && place.space == Space::kData) {
     digest = DigestOf(record);
@@ -360,8 +392,8 @@ void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_vie
     Write mark = MarkWrite(key, events.has_value());
     StageMeta(std::move(mark.key), std::move(mark.value));
   }
-  if (events_)
-    events_(key, events ? &*events : nullptr, std::holds_alternative<EditVerb>(verb.action));
+  const bool is_leader = std::holds_alternative<EditVerb>(verb.action) || StoresDraft(verb);
+  if (events_) events_(key, events ? &*events : nullptr, is_leader);
 }
 
 void Store::StageMeta(std::string key, std::optional<std::string> value) {

@@ -109,6 +109,7 @@ void Turns::Execute(std::vector<StoreVerb>* verbs, std::vector<StoreResult>* res
     }
   }
   verbs->clear();
+  if (waiting_count_ == 0) store_->ForgetDrafts();
 }
 
 void Turns::ExecuteBackground(std::vector<StoreResult>* results) {

@@ -61,6 +61,7 @@ struct GlanceVerb {
   std::string keys;  // encoded, and packed (base/text/words.h)
   // And a row for each, with its record. Without, it may wait for the end of the turn.
   bool records = false;
+  std::vector<size_t> withheld = {};  // the places of keys that get zero in any case, ascending
 };
 
 // A write coordinated here: Record::Put on what is stored. Results: kApplied with the joined
@@ -140,8 +141,6 @@ struct JoinVerb {
   std::string record;  // encoded, or a patch (storage/records/record_patch.h)
   // The result then has the record that was stored before, unless `record` plainly includes that.
   bool overwrites = false;
-  // Nothing is joined: `record`, which may be empty, takes the place of what is stored.
-  bool replaces = false;
   // Results as for PutVerb, the first one with the joined record, unless that is a log's row.
   bool shows_record = false;
   // After the join, this put has at least that timestamp. So has a later put of the same actor that
@@ -154,6 +153,13 @@ struct JoinVerb {
   // Not 0: this node has made the record outside its store (node/features/log/), and has used its
   // counters up to this one.
   uint64_t minted = 0;
+  // Set: it stores a draft (Drafting), whose result these are from. Results: kApplied without the
+  // record, then kDurable.
+  struct OfDraft {
+    std::string patch;
+    uint64_t remembered_since = 0;
+  };
+  std::optional<OfDraft> of_draft = {};
 };
 
 // Removes the record if it is still the one with this digest. Result: kDurable, with the record
@@ -295,6 +301,10 @@ enum class HintOverflow : uint8_t {
   kNote,
 };
 
+// Whether a put, delete or edit is to be a draft: its record is made and not stored, so its only
+// result is kApplied. node/quorum/drafts.h decides, and says so in StoreVerb::draft_series.
+enum class Drafting : uint8_t { kNever, kAfterDraft, kAlways };
+
 struct StoreVerb {
   uint64_t id = 0;  // the caller's; comes back in every result
   std::string key;  // encoded record key (storage/records/key.h), or a meta row's name
@@ -315,6 +325,11 @@ struct StoreVerb {
   // It is stored even on a full disk, because it results from commands that need no room.
   bool uses_reserve = false;
   HintOverflow hint_overflow = HintOverflow::kRefuse;
+  Drafting drafting = Drafting::kNever;
+  // Of a draft: a later one of its series has the same key, and is made of its record.
+  bool is_continued = false;
+  // Not 0: it is a draft. The verbs of a series must reach the store together.
+  uint32_t draft_series = 0;
 };
 
 enum class Stage : uint8_t { kApplied, kDurable };
@@ -337,6 +352,8 @@ struct StoreResult {
   bool chunk_changed = false;
   // Of SummaryVerb::Step::kBegin.
   bool summaries_missing = false;
+  // The record is not stored, and no further result follows.
+  bool is_draft = false;
   // Of an edit, with its record: what the command answers (model/types/reply.h).
   std::string reply = {};
   // Likewise: the record as a patch of what was stored (storage/records/record_patch.h); empty:
@@ -354,8 +371,8 @@ struct StoreResult {
   // With kBusy: the number of a greater round that was promised, if not 0, and then `reply` is the
   // key. Only a change of a round that is greater still makes its owners equal again.
   uint64_t promised = 0;
-  // Of a promise: the least of our counters from which on nothing that became of the record here
-  // can have been forgotten.
+  // Of a promise or a draft: the least of our counters from which on nothing that became of the
+  // record here can have been forgotten.
   uint64_t remembered_since = 0;
   // With kTooLarge for a read: the size of the record.
   size_t oversized_bytes = 0;
@@ -370,7 +387,12 @@ bool NeedsRoom(const ParsedCommand& edit);
 // Whether it joins a record that another node has made.
 inline bool IsForeignJoin(const StoreVerb& verb) {
   const auto* const join = std::get_if<JoinVerb>(&verb.action);
-  return join != nullptr && join->minted == 0;
+  return join != nullptr && join->minted == 0 && !join->of_draft;
+}
+
+inline bool StoresDraft(const StoreVerb& verb) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && join->of_draft;
 }
 
 // The rows that Execute reads for this verb.

@@ -181,8 +181,9 @@ bool AppendInFixedLayout(const ReadReply& reply, std::string* out) {
 
 bool AppendInFixedLayout(const WriteRequest& request, std::string* out) {
   const auto& [op, key, record, durability, budget, hint_for, background, more, uses_reserve,
-               overwrites, receipts, outbox, epoch] = request;
-  if (!hint_for.IsNone() || !more.empty() || !receipts.empty() || outbox != OutboxMark()) {
+               overwrites, receipts, outbox, epoch, confirmer] = request;
+  if (!hint_for.IsNone() || !more.empty() || !receipts.empty() || outbox != OutboxMark() ||
+      !confirmer.IsNone()) {
     return false;
   }
   const FixedWrite table{.budget_us = ToMicroseconds(budget),
@@ -202,8 +203,8 @@ bool AppendInFixedLayout(const WriteRequest& request, std::string* out) {
 }
 
 bool AppendInFixedLayout(const WriteReply& reply, std::string* out) {
-  const auto& [op, error, overwrites, held] = reply;
-  if (error || !held.empty()) return false;
+  const auto& [op, error, overwrites, held, is_arrival] = reply;
+  if (error || !held.empty() || is_arrival) return false;
   AppendFixedReply(kWriteReplyHead, op, overwrites, out);
   return true;
 }

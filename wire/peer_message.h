@@ -112,6 +112,8 @@ struct WriteRequest {
   // Set: the receiver notes the keys, and sends them to the other regions if the sender does not.
   OutboxMark outbox = {};
   ring::Epoch epoch = 0;
+  // That node also replies as soon as the write has arrived. Version 0.6 ignores this.
+  NodeId confirmer = {};
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -122,6 +124,8 @@ struct WriteReply {
   bool overwrites = false;  // as in the request
   // Of such a request: the record that was there, if it may hold siblings that the writer lacked.
   std::string held = {};
+  // The write has only arrived (WriteRequest::confirmer), and its real reply follows.
+  bool is_arrival = false;
 
   friend bool operator==(const WriteReply&, const WriteReply&) = default;
 };

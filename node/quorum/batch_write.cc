@@ -19,7 +19,11 @@ void BatchWrite::AppendVerbs(const storage::StoreVerb& pattern,
     storage::StoreVerb& verb = verbs->emplace_back(pattern);
     verb.key = row.key;
     verb.continues_batch = &row != &rows_.back();
-    if (applied_ != 0) {
+    if (storage::StoresDraft(pattern)) {
+      verb.action = storage::JoinVerb{
+          .record = row.record,
+          .of_draft = storage::JoinVerb::OfDraft{row.patch, row.remembered_since}};
+    } else if (applied_ != 0) {
       verb.action = storage::JoinVerb{row.record};
     } else if (row.record.empty()) {
       verb.action = std::move(row.edit);
@@ -34,6 +38,7 @@ bool BatchWrite::TakeResult(storage::StoreResult* result) {
   Row& row = rows_[applied_];
   row.record = *std::move(result->record);
   if (result->patch.size() < row.record.size()) row.patch = std::move(result->patch);
+  row.remembered_since = result->remembered_since;
   bytes_ += BytesOf(row);
   return ++applied_ == rows_.size();
 }

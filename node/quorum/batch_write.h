@@ -42,7 +42,7 @@ class BatchWrite {
   const std::string& patch(size_t row) const { return rows_[row].patch; }
 
   // Appends one verb for each record, otherwise like `pattern`: the edits the first time, and joins
-  // of their results after that.
+  // of their results after that. Those store the drafts if `pattern` does.
   void AppendVerbs(const storage::StoreVerb& pattern, std::vector<storage::StoreVerb>* verbs);
   // Takes a successful result of those verbs. True: it is the last one of its stage.
   bool TakeResult(storage::StoreResult* result);
@@ -62,6 +62,7 @@ class BatchWrite {
     storage::EditVerb edit;
     std::string record = {};
     std::string patch = {};  // empty: none that is smaller than the record
+    uint64_t remembered_since = 0;
   };
 
   // In a message, with the overhead of the encoding.

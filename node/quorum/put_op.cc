@@ -10,6 +10,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
+#include "node/quorum/drafts.h"
 #include "node/quorum/write_context.h"
 #include "storage/features/voted/voted.h"
 #include "storage/identity.h"
@@ -122,7 +123,8 @@ bool PutOp::Begin(OpContext& context, Payload&& payload) {
                              "repair the link, start nodes in another zone, or set w_zones=1"});
   }
   begun_at_ = context.now.monotonic;
-  notes_.OpenJournal(context, write());
+  verb.drafting = ChooseDrafting();
+  if (verb.drafting != storage::Drafting::kNever) draft_ = Draft::kPossible;
   StoreHere(context, std::move(verb));
   // Only a restored record is known before the store has answered.
   if (kind_ != Kind::kRestore) return false;
@@ -205,13 +207,45 @@ Error PutOp::TooFewReachable(const OpContext& context) const {
                                               : " (fallback nodes are off)")};
 }
 
-void PutOp::CloseJournal(OpContext& context) {
-  using enum WriteNotes::Ending;
-  const bool is_only_here = outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0;
-  notes_.CloseJournal(context, write(),
-                      outcome_ == Outcome::kDone ? kDone
-                      : is_only_here             ? kOnlyHere
-                                                 : kOther);
+storage::Drafting PutOp::ChooseDrafting() const {
+  using enum storage::Drafting;
+  const bool is_made_here =
+      kind_ == Kind::kPut || kind_ == Kind::kDelete || kind_ == Kind::kCommand;
+  if (!is_made_here || coordination_.one_order || placement().replicas.size() == 1) return kNever;
+  if (notes_.HasReceipts(coordination_)) return kAlways;
+  // A write with w = 1 must not depend on another node, so it waits for the key's drafts to end.
+  return kind_ != Kind::kDelete && needed() > 1 ? kAfterDraft : kNever;
+}
+
+void PutOp::StoreDraft(OpContext& context) {
+  draft_ = Draft::kBeingStored;
+  storage::StoreVerb verb{
+      .id = coordination_.op,
+      .key = coordination_.key,
+      .durability = coordination_.durability,
+      .action = storage::JoinVerb{.record = record_, .of_draft = std::move(of_draft_)}};
+  if (own_stands_in_) context.HintHere(placement().replicas[own_place_], &verb);
+  Store(context, std::move(verb));
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((hints_after_draft_ & PlaceBit(place)) != 0) KeepHint(context, place);
+  }
+}
+
+void PutOp::AbandonDraft(OpContext& context) {
+  EndDraft(context, /*is_lost=*/true);
+  if (own_stands_in_) {
+    fallbacks_.Settle(own_place_, false);
+  } else {
+    owners_.asked &= ~PlaceBit(own_place_);
+  }
+}
+
+void PutOp::EndDraft(OpContext& context, bool is_lost) {
+  if (std::exchange(draft_, Draft::kNone) == Draft::kNone) return;
+  context.drafts.End(coordination_.op);
+  for (size_t row = 0; is_lost && row < write().rows(); ++row) {
+    context.drafts.NoteLost(write().key(row));
+  }
 }
 
 void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
@@ -260,10 +294,21 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   };
   context.peers.Answered(kSelf);
   context.heard = {kSelf, begun_at_};
-  if (AwaitsStore()) return OnStoreLate(result);
+  if (AwaitsStore()) return OnStoreLate(context, result);
+  if (draft_ == Draft::kBeingStored) {
+    EndDraft(context, /*is_lost=*/!result.record);
+    if (result.record) return Progress(context);
+  } else if (result.is_draft) {
+    draft_ = Draft::kHeld;
+    if (!batch_) of_draft_ = {result.patch, result.remembered_since};
+  } else {
+    EndDraft(context, /*is_lost=*/false);
+  }
   // The first round may become durable after the second one has been applied.
   const bool is_applied = result.stage == storage::Stage::kApplied && result.record;
   if (!is_applied && std::exchange(own_first_round_open_, false)) return false;
+  // The other rows of a draft that is being stored.
+  if (is_applied && batch_ && replicated_) return false;
   if (second_zone_.awaits_own_hint()) {
     if (result.record && batch_ && !batch_->TakeResult(&result)) return false;
     second_zone_.Settle(kSelf, result.record.has_value());
@@ -324,6 +369,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   // The command has found nothing, and left nothing: there is nothing that others could hold.
   if (record_.empty() && kind_ == Kind::kCommand) {
+    EndDraft(context, /*is_lost=*/false);
     outcome_ = Outcome::kDone;
     AnswerAll(context, std::nullopt);
     return true;
@@ -346,12 +392,14 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
 }
 
 void PutOp::DeleteChunks(OpContext& context) {
-  CloseJournal(context);
+  // A delete makes no dot, and the command below repeats it.
+  EndDraft(context, /*is_lost=*/false);
   context.inbox.large.push_back(
       {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
 }
 
-bool PutOp::OnStoreLate(const storage::StoreResult& result) {
+bool PutOp::OnStoreLate(OpContext& context, const storage::StoreResult& result) {
+  EndDraft(context, /*is_lost=*/result.is_draft);
   // The retry is then a new write. To take it for this one would be wrong: what the row says to
   // have seen may cover the dot of a write that it has refused (model/record/record.h, History).
   if (!result.record && kind_ != Kind::kRetry) outcome_ = Outcome::kNotDone;
@@ -401,6 +449,11 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .overwrites = rounds_.in_first(),
       .epoch = placement().epoch};
   notes_.AttachTo(&request);
+  // One is enough, because the reply of any other receiver shows the arrival too, only later.
+  if (draft_ == Draft::kHeld && op != 0 && !peers.empty() && !std::exchange(has_confirmer_, true)) {
+    const auto is_late = [&](PeerIndex peer) { return context.peers.IsAskedLast(peer); };
+    request.confirmer = context.peers.IdOf(std::ranges::min(peers, {}, is_late));
+  }
   if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
@@ -423,18 +476,24 @@ void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
     if (count) fallbacks_.Await(place, *peer);
     Ask(context, std::span(&*peer, 1), record_, count ? coordination_.op : 0,
         context.peers.IdOf(owner));
-    return;
+  } else if (draft_ == Draft::kHeld) {
+    hints_after_draft_ |= PlaceBit(place);
+  } else {
+    KeepHint(context, place);
   }
+}
+
+void PutOp::KeepHint(OpContext& context, size_t place) {
   storage::StoreVerb verb{.id = kNobodyWaits,
                           .key = coordination_.key,
                           .durability = coordination_.durability,
                           .action = storage::JoinVerb{record_}};
   // Reads of the key would wait for the hint's sync.
-  if (is_vote && verb.durability == storage::Durability::kSync) {
+  if (coordination_.one_order && verb.durability == storage::Durability::kSync) {
     verb.durability = storage::Durability::kOs;
   }
   if (!own_stands_in_) verb.hint_overflow = storage::HintOverflow::kNoteIfIncluded;
-  context.HintHere(owner, &verb);
+  context.HintHere(placement().replicas[place], &verb);
   Store(context, std::move(verb));
 }
 
@@ -470,6 +529,9 @@ void PutOp::ReuseFallbacks(OpContext& context) {
 }
 
 bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
+  // A node that refuses a write may not have noted its receipts.
+  if (draft_ == Draft::kHeld && !reply.error) StoreDraft(context);
+  if (reply.is_arrival) return false;
   context.peers.Answered(from);
   context.heard = {from, sent_at_};
   if (rounds_.in_second() && reply.overwrites) return false;
@@ -598,12 +660,18 @@ bool PutOp::OnTick(OpContext& context) {
                                                     : placement().MachinesNote(),
                           kReadOrRetry)});
   }
-  if (replicated_) TellStaleness(context);
-  return replicated_;
+  if (!replicated_) return false;
+  EndDraft(context, /*is_lost=*/true);
+  TellStaleness(context);
+  return true;
 }
 
 bool PutOp::Progress(OpContext& context) {
-  if (rounds_.raises()) return false;
+  // The next command on the key may rely on this node's store, so the answer waits for the draft.
+  if (rounds_.raises() || draft_ == Draft::kBeingStored) return false;
+  if (draft_ == Draft::kHeld && CountPlaces(owners_.asked) + CountPlaces(fallbacks_.asked()) == 1) {
+    AbandonDraft(context);
+  }
   // Most calls come before any answer.
   if (outcome_ == Outcome::kOpen && Acked() != 0 && HasQuorum()) {
     if (rounds_.has_reports()) {
@@ -726,7 +794,6 @@ void PutOp::TellOfLarge(OpContext& context) const {
 }
 
 void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
-  CloseJournal(context);
   if (error) return AnswerError(context, coordination_.origin, *error, needed(), answered());
   std::string seen;
   if (coordination_.seen) {

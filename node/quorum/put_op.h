@@ -18,6 +18,11 @@
 // node counts in every layout if nothing else makes the quorum. And if its replica stores the write
 // after all, it gets a hint for another replica, because the first hint's delivery adds no copy.
 //
+// A command that its client's node may resend is a draft at first (node/quorum/drafts.h): this node
+// stores its record, and its own hints, only once another node has received it. A command that no
+// other node has seen is therefore on no disk, and can run again after a crash. One receiver
+// confirms the arrival at once, so that this node's sync does not wait for another node's.
+//
 // In a cluster with zones, the quorum must span two of them if it can (node/quorum/second_zone.h).
 //
 // An overwrite that has missed something at a replica goes to all of them a second time before it
@@ -145,6 +150,8 @@ class PutOp {
  private:
   // How the payload differs from here on. A batch is a command.
   enum class Kind : uint8_t { kPut, kDelete, kCommand, kRestore, kRelay, kRetry };
+  // kPossible: the store has not answered yet. kHeld: no other node is known to have the record.
+  enum class Draft : uint8_t { kNone, kPossible, kHeld, kBeingStored };
   // Which places were asked and have not answered, and which are durable.
   struct Places {
     PlaceMask asked = 0;
@@ -165,7 +172,13 @@ class PutOp {
   // Keeps what is needed of the payload, and returns the verb for this node's store.
   storage::StoreVerb Unpack(OpContext& context, Payload&& payload);
   Error TooFewReachable(const OpContext& context) const;
-  void CloseJournal(OpContext& context);
+  storage::Drafting ChooseDrafting() const;
+  // Another node has received the draft.
+  void StoreDraft(OpContext& context);
+  // No other node will say so any more.
+  void AbandonDraft(OpContext& context);
+  // `is_lost`: the record was made, and this node's store may lack it.
+  void EndDraft(OpContext& context, bool is_lost);
   // Asks this node's store for its place.
   void StoreHere(OpContext& context, storage::StoreVerb&& verb);
   // `verb` is for this node's store. Of a batch it is the pattern for all verbs.
@@ -174,7 +187,7 @@ class PutOp {
   // before.
   bool NotDone(OpContext& context, Error error);
   // What the store says after the deadline: the end.
-  bool OnStoreLate(const storage::StoreResult& result);
+  bool OnStoreLate(OpContext& context, const storage::StoreResult& result);
   // `patch`: of the record (storage/records/record_patch.h); empty: there is none.
   void Replicate(OpContext& context, std::string_view patch = {});
   void Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
@@ -182,6 +195,8 @@ class PutOp {
   // Has the record stored with a hint for the replica at this place. `count`: the answer is
   // awaited, to count towards w, and to ask the next node if this one has no room.
   void WriteHint(OpContext& context, size_t place, bool count);
+  // Likewise, in this node's store.
+  void KeepHint(OpContext& context, size_t place);
   // Likewise, at this fallback node, whose answer is always awaited.
   void AskFallback(OpContext& context, PeerIndex node, size_t place);
   // The places that have no copy, and from which none is expected.
@@ -240,8 +255,12 @@ class PutOp {
   std::string record_;                 // joined, encoded; once replicated
   std::unique_ptr<BatchWrite> batch_;  // takes the place of `record_`
   WriteNotes notes_;
-  std::string own_failure_;  // why this node's own store has not done it, in brackets
-  MonotonicTime begun_at_;   // here
+  Draft draft_ = Draft::kNone;
+  storage::JoinVerb::OfDraft of_draft_;  // of `record_`
+  bool has_confirmer_ = false;
+  PlaceMask hints_after_draft_ = 0;  // that this node keeps once it stores the draft
+  std::string own_failure_;          // why this node's own store has not done it, in brackets
+  MonotonicTime begun_at_;           // here
   MonotonicTime sent_at_;
   MonotonicTime done_at_;
   Staleness::Write known_;

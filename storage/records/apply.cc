@@ -748,7 +748,12 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   if (auto* remove = std::get_if<DeleteVerb>(&verb->action)) return ApplyDelete(*remove, stored);
   if (auto* remove = std::get_if<RemoveVerb>(&verb->action)) return ApplyRemove(*remove, stored);
   auto& join = std::get<JoinVerb>(verb->action);
-  if (join.replaces) return std::move(join.record);
+  // The usual case for a large record, which need not be parsed again.
+  if (join.of_draft && !join.of_draft->patch.empty() &&
+      BaseOfPatch(join.of_draft->patch) == RecordDigest(stored)) {
+    applied->patch = std::move(join.of_draft->patch);
+    return std::move(join.record);
+  }
   if (join.raise.counter != 0) {
     Result<std::string> joined = JoinRecords(&join, stored, newest, applied);
     if (!joined.has_value()) return joined;

@@ -6,7 +6,7 @@ eddy_test(node_test IN node_test
           cluster/layout_vote_test.cc quorum/lease_test.cc quorum/machines_test.cc features/log/move_holds_test.cc
           cluster/membership_test.cc quorum/put_test.cc routing/read_choice_test.cc tombstones/reaper_test.cc quorum/recent_requests_test.cc
           tombstones/removal_rounds_test.cc tombstones/release_expired_test.cc
-          quorum/restore_test.cc quorum/second_zone_test.cc quorum/write_context_test.cc
+          quorum/drafts_test.cc quorum/restore_test.cc quorum/second_zone_test.cc quorum/write_context_test.cc
           quorum/session_test.cc cluster/settings_test.cc quorum/slow_replicas_test.cc routing/staleness_test.cc
           anti_entropy/sync_test.cc routing/replica_change_test.cc routing/topology_test.cc
           cluster/common_format_test.cc features/commands/executor_test.cc anti_entropy/large_partition_test.cc

@@ -52,6 +52,18 @@ TEST_F(MigrationTest, RaisesEveryOlderFormatAndLowersNone) {
   }
 }
 
+TEST_F(MigrationTest, DeletesTheJournalOfAKeyLeaderAndKeepsItsRecords) {
+  Age(20);
+  const WriteBatch rows = {{Space::kMeta, "journal/0", "page"},
+                           {Space::kMeta, "single/redis", "bucket"},
+                           {Space::kData, "counter", "record"}};
+  ASSERT_TRUE(engine_.Write(rows, Logging::kLogged));
+  Start();
+  for (const Write& row : rows) {
+    EXPECT_EQ(engine_.Peek(row.space, row.key) != nullptr, row.space == Space::kData) << row.key;
+  }
+}
+
 TEST_F(MigrationTest, UsesTheFormatOfTheRowsOnceAndDeletesIt) {
   for (const uint32_t rows_format : {4U, 5U}) {
     Age(20, rows_format);

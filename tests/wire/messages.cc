@@ -232,10 +232,12 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           random->Chance(1, 2),
                           random->Chance(1, 2),
                           MakeBytes(random, 0, 100),
-                          {random->Below(3), random->Below(1000)}};
+                          {random->Below(3), random->Below(1000)},
+                          0,
+                          random->Chance(1, 2) ? NodeId{} : random->NextId<NodeId>()};
     case 3:
       return WriteReply{op, MakeOptionalError(random), random->Chance(1, 2),
-                        MakeBytes(random, 0, 300)};
+                        MakeBytes(random, 0, 300), random->Chance(1, 2)};
     case 4:
       return ForwardRequest{
           op,

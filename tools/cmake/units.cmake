@@ -55,7 +55,7 @@ eddy_unit(o1
   "^node/(background|layout_follower|tombstone_witness|quorum/lease_keeper)[.]cc"
   "^node/cluster/([^s]|settings_book)"  # settings.cc is compiled with the store
   "^node/features/commands/(transactions/|chunks/(summary_build|voted_chunks)[.]cc)"
-  "^node/features/leaders/(copy_count|crash_recovery|hang_detector|outcome_op|resender|rollback_op)[.]cc"
+  "^node/features/leaders/(copy_count|hang_detector|outcome_op|resender)[.]cc"
   "^node/features/(caches/evictor|listing/(dropped_rows|key_count|key_list))[.]cc"
   "^server/api/http/http_(admin|browser|changes|items|keys|page|tables|test_cluster|transaction)[.]cc"
   "^server/api/(json_input|key_lister|quorum_view|native/announcement|changes/change_(hub|question))[.]cc"

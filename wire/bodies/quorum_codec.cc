@@ -55,17 +55,19 @@ Offset<flat::WriteRequest> ToBody(FlatBufferBuilder* builder, const WriteRequest
   const auto key = ToBytesAlways(builder, request.key);
   const auto receipts = ToBytes(builder, request.receipts);
   const flat::Id hint_for = ToId(request.hint_for);
+  const flat::Id confirmer = ToId(request.confirmer);
   return flat::CreateWriteRequest(
       *builder, key, record, static_cast<flat::Durability>(request.durability),
       ToMicroseconds(request.budget), request.hint_for.IsNone() ? nullptr : &hint_for,
       request.background, more, request.uses_reserve, request.overwrites, receipts,
-      request.outbox.life, request.outbox.page, request.epoch);
+      request.outbox.life, request.outbox.page, request.epoch,
+      request.confirmer.IsNone() ? nullptr : &confirmer);
 }
 
 Offset<flat::WriteReply> ToBody(FlatBufferBuilder* builder, const WriteReply& reply) {
   const auto error = ToError(builder, reply.error);
   const auto held = ToBytes(builder, reply.held);
-  return flat::CreateWriteReply(*builder, error, reply.overwrites, held);
+  return flat::CreateWriteReply(*builder, error, reply.overwrites, held, reply.is_arrival);
 }
 
 Offset<flat::ForwardRequest> ToBody(FlatBufferBuilder* builder, const ForwardRequest& forward) {
@@ -171,14 +173,16 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::WriteRequest& flat) {
                       .overwrites = flat.overwrites(),
                       .receipts = std::string(FromBytes(flat.receipts())),
                       .outbox = {flat.outbox_life(), flat.outbox_page()},
-                      .epoch = flat.epoch()};
+                      .epoch = flat.epoch(),
+                      .confirmer = FromId<NodeId>(flat.confirmer())};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::WriteReply& flat) {
   WriteReply reply{.op = op,
                    .error = std::nullopt,
                    .overwrites = flat.overwrites(),
-                   .held = std::string(FromBytes(flat.held()))};
+                   .held = std::string(FromBytes(flat.held())),
+                   .is_arrival = flat.is_arrival()};
   if (Status status = FromError(flat.error(), &reply.error); !status) {
     return std::unexpected(status.error());
   }

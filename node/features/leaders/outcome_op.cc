@@ -7,7 +7,7 @@
 #include "node/features/leaders/write_router.h"
 #include "node/quorum/batch_write.h"
 #include "node/routing/forward_op.h"
-#include "storage/features/resend_rows.h"
+#include "storage/features/revoked_rows.h"
 #include "storage/identity.h"
 
 namespace eddy::node {
@@ -137,6 +137,7 @@ bool ServedOutcome::Begin(OpContext& context) {
 
 bool ServedOutcome::Revoke(OpContext& context, PeerIndex leader) {
   complete_for_ = context.receipts.CompleteFor(context.now.monotonic, *context.peers.UpAt(leader));
+  if (context.is_upgraded()) return Reply(context, Finding::kRevoked);
   revoked_at_ = context.now.monotonic;
   context.receipts.Revoke(request_.leader, request_.life);
   context.effects.verbs.push_back(

@@ -5,8 +5,10 @@
 //   none has seen it, and the leader has closed its connection to all  ──▶ it is sent again
 //   anything else                                                      ──▶ the outcome is unknown
 //
-// In the second case each of them has revoked the leader's unreplicated batches, which the leader
-// then takes back when it starts again (node/features/leaders/crash_recovery.h).
+// In the second case no disk has the command, because a leader stores it only after another node
+// has received it (node/quorum/put_op.h). A leader of version 0.6 stores it first. So until the
+// upgrade is finished, each replica also revokes the leader's unreplicated batches on its disk, and
+// such a leader takes them back when it starts again.
 //
 // A receipt counts only if the batch arrived before any node reported the leader as lost. A later
 // batch may have been missed by the successor, which could have popped the same job.

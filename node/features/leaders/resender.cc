@@ -25,7 +25,8 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
     const bool has_leader = bucket.one_order() || request.bucket.starts_with(ring::kTogetherPrefix);
     if (request.connection == 0 || !has_leader) return false;
   }
-  // A rollback needs every acknowledged write on another replica, and the journal in the log.
+  // The leader stores a command with an id only after another node has it, which w = 1 must not
+  // wait for. A leader of version 0.6 takes it back instead, and needs its journal on disk for that.
   return bucket.one_order() ||
          (quorum.w >= 2 &&
           bucket.durability.value_or(node_.options.durability) != storage::Durability::kMemory);

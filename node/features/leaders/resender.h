@@ -17,13 +17,9 @@
 // outcome once the key has recorded a later one of its connection.
 //
 // Limits:
-//   - A returning leader that cannot reach all other replicas of the key within three seconds keeps
-//     its records, because dropping them could lose a write. A resent command then counts twice.
 //   - Within two seconds of any new layout, or the key's release, a command without a receipt has
 //     an unknown outcome, because a former replica may have its batch.
-//   - Eventually consistent buckets with w = 1 or durability = "memory" resend nothing. A node that
-//     has acknowledged a write with w = 1 rolls back no key of that bucket for an hour, so a resent
-//     command can count twice.
+//   - Eventually consistent buckets with w = 1 or durability = "memory" resend nothing.
 //   - Without a replicated log, a reply above 256 KiB, or above 16 KiB in a linearizable bucket, is
 //     not recorded. If its command took effect, the outcome is unknown.
 //   - Without a replicated log, messages that a script publishes are lost if its leader dies before

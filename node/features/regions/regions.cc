@@ -221,7 +221,6 @@ void Regions::EndTurn(OpContext& context) {
     sender.EndTurn(context);
     if (!paused_ && (!stops_ || is_awaited)) sender.Advance(context, is_awaited);
   });
-  far_sends_.EndTurn(context, paused_);
 }
 
 bool Regions::Tick(OpContext& context) {

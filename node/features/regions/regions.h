@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "node/background.h"
-#include "node/features/regions/far_sends.h"
 #include "node/features/regions/homes.h"
 #include "node/features/regions/outbox.h"
 #include "node/features/regions/parcel_receiver.h"
@@ -127,7 +126,6 @@ class Regions {
   RegionLag lag_;
   Homes homes_{node_, &lag_};
   RegionWaits waits_;
-  FarSends far_sends_{&node_.topology};
 
   ring::RegionMask lost_ = 0;  // that hold data by a live layout, and are not in the newest
   bool active_ = false;

@@ -34,7 +34,9 @@ std::optional<std::pair<std::string_view, bool>> WorkOf(const storage::StoreVerb
                           [](const storage::DeleteVerb&) { return Work({"write", true}); },
                           [](const storage::EditVerb&) { return Work({"write", true}); },
                           [](const storage::PromiseVerb&) { return Work({"promise", true}); },
-                          [&](const storage::JoinVerb&) {
+                          [&](const storage::JoinVerb& join) {
+                            // It continues the step of its draft.
+                            if (join.of_draft) return Work();
                             return Work({verb.hint_owner ? "hint" : "write", false});
                           },
                           [](const auto&) { return Work(); }},
@@ -85,7 +87,9 @@ void KeyTrace::Before(MonotonicTime moment, NodeId from, const wire::PeerMessage
                                    .at = moment});
                    },
                    [&](const wire::ReadReply& reply) { hear(reply.op, reply.error); },
-                   [&](const wire::WriteReply& reply) { hear(reply.op, reply.error); },
+                   [&](const wire::WriteReply& reply) {
+                     if (!reply.is_arrival) hear(reply.op, reply.error);
+                   },
                    [&](const wire::ForwardReply& reply) { hear(reply.op, reply.reply.error); },
                    [](const auto&) {}},
              message);
@@ -156,7 +160,9 @@ void KeyTrace::AddSend(MonotonicTime moment, NodeId to, const wire::PeerMessage&
                      }
                    },
                    [&](const wire::ReadReply& reply) { answer(reply.op, reply.error); },
-                   [&](const wire::WriteReply& reply) { answer(reply.op, reply.error); },
+                   [&](const wire::WriteReply& reply) {
+                     if (!reply.is_arrival) answer(reply.op, reply.error);
+                   },
                    [&](const wire::ForwardReply& reply) { answer(reply.op, reply.reply.error); },
                    [](const auto&) {}},
              message);

@@ -20,8 +20,7 @@
 //
 // New rows, removals, chunks and hints are saved too. So are transaction records, log rows,
 // settings and layouts, while any bucket has a history. Indexes and chunk summaries are derived
-// data, and are left out. A rollback hides the states that it revokes, because a resent INCR would
-// otherwise count twice.
+// data, and are left out.
 //
 // A node's tick is the second of its clock plus an offset. It never falls, and a node tells each
 // peer of a new tick before the next message. The receiver closes its page and adopts that tick. No

@@ -26,8 +26,8 @@ struct UndoImage {
   std::string_view key;
   // An encoded record, or the sealed value of a row of Space::kMeta. Empty: there was no row.
   std::string_view before;
-  // Only of a rollback, whose `before` is empty: the record that it has stored. It also revokes the
-  // row's earlier images, back to the last one that this record includes.
+  // Only of a rollback, which versions up to 0.6 made: the record that it has stored. `before` is
+  // empty. It also revokes earlier images, back to the last one that this record includes.
   std::optional<std::string_view> replacement = {};
 
   // The value as an engine holds it; nullopt: there was no row.

@@ -26,10 +26,13 @@ class LargePartition : public testing::Test {
   }
   static void Write(Bench* bench, int number, uint64_t version) {
     const auto record = RecordOf(1, version, std::string(version == 1 ? kValueBytes : 1, 'v'));
-    storage::StoreVerb verb{
-        .key = KeyOf(number),
-        .action = storage::JoinVerb{storage::EncodeRecord(record), false, /*replaces=*/true}};
+    const Digest former =
+        storage::RecordDigest(bench->store().Peek(KeyOf(number), storage::Tier::kDisk));
+    storage::StoreVerb removal{.key = KeyOf(number), .action = storage::RemoveVerb{former}};
+    storage::StoreVerb verb{.key = KeyOf(number),
+                            .action = storage::JoinVerb{storage::EncodeRecord(record)}};
     std::vector<storage::StoreResult> results;
+    ASSERT_TRUE(bench->store().Execute(&removal, storage::Tier::kDisk, &results));
     ASSERT_TRUE(bench->store().Execute(&verb, storage::Tier::kDisk, &results));
     bench->store().Synced(bench->store().Commit(&results), {}, &results);
   }

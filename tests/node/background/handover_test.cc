@@ -5,12 +5,12 @@
 
 #include <gmock/gmock.h>
 
-#include "node/features/leaders/batch_journal.h"
 #include "node/features/leaders/hang_detector.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/leaders/write_router.h"
 #include "node/features/regions/outbox.h"
 #include "node/inbox.h"
+#include "node/quorum/drafts.h"
 #include "node/quorum/recent_requests.h"
 #include "node/routing/parked_requests.h"
 #include "ring/partition.h"
@@ -73,7 +73,7 @@ class HandoverTest : public ::testing::Test {
             .router = router_,
             .hangs = hangs_,
             .receipts = receipts_,
-            .journal = journal_,
+            .drafts = drafts_,
             .outbox = outbox_,
             .recent = recent_,
             .parked = parked_,
@@ -123,7 +123,7 @@ class HandoverTest : public ::testing::Test {
   Inbox inbox_;
   HangDetector hangs_;
   Receipts receipts_{{}};
-  BatchJournal journal_{1, {}};
+  Drafts drafts_;
   Outbox outbox_{1, {}};
   RecentRequests recent_{0};
   ParkedRequests parked_;

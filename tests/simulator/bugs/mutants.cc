@@ -57,9 +57,6 @@ void NarrowHunt(PlantedBug bug, RunOptions* options) {
     options->plan.log = true;
   } else if (bug == PlantedBug::kNoteWithoutRecord) {
     options->plan.schedule = "dropped-hints";
-  } else if (bug == PlantedBug::kStrandedWriteCrosses) {
-    // Each further crash adds unknown outcomes, which excuse an increment that has counted twice.
-    options->length = std::chrono::seconds(2);
   }
 }
 
@@ -76,8 +73,6 @@ bool MayExpose(PlantedBug bug, uint64_t seed) {
     return plan.redis && plan.redis->cache;
   }
   if (bug == PlantedBug::kSlowAskedFirst) return DrawPlan(options).limp != Limp::kNone;
-  if (bug == PlantedBug::kStrandedWriteCrosses)
-    return DrawRegionPlan(options).regions->strands_writes;
   if (bug == PlantedBug::kLoopStallsUntold) {
     return DrawPlan(options).lasting->sickness->symptom == Symptom::kBusyCores;
   }

@@ -127,14 +127,14 @@ enum class PlantedBug : uint16_t {
   kCountsExpired,      // the counts of keys do not notice that time passes
   kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
   kReceiptsDropped,    // a batch travels without the receipts of its commands
-  kRevocationUntold,   // a restarted leader does not learn that its last batches were revoked
-  kResendUnnamed,      // a command is sent to a linearizable key again without its id
-  kResendUnordered,    // the id of a command does not tell its connection
-  kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
-  kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
-  kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
-  kExpiryIsValue,      // a change of the expiry writes the value again
-  kTokensRounded,      // several Paxos rounds give the same fencing token
+  kStoredBeforeArrival,   // a leader stores a command that no other node has received
+  kResendUnnamed,         // a command is sent to a linearizable key again without its id
+  kResendUnordered,       // the id of a command does not tell its connection
+  kReturnUnheard,         // a node goes on leading the keys that a restarted peer has taken back
+  kFallbackAtOnce,        // a fallback node replaces a replica that is only slow
+  kDerivedIsNew,          // a value that a command derives from the key ranks like a new SET
+  kExpiryIsValue,         // a change of the expiry writes the value again
+  kTokensRounded,         // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
   kRemovalsUntold,        // nobody tells an old disk that tombstones were removed since
   kAgreedTimeForgotten,   // a node starts without the time that it has stored
@@ -182,7 +182,6 @@ enum class PlantedBug : uint16_t {
   kRemovalNotSaved,       // a row that is reaped or handed over has no image
   kHintsNotSaved,         // hints have no images
   kOwnRowsNotSaved,       // transaction records and log rows have no images
-  kRollbackSavesRow,      // a rollback saves the revoked row
   kOutlineSavedAsImage,   // the image of a large record lacks its values
   kDropStopsSaving,       // dropping a bucket switches its history off
   kShortHistoryUsed,      // a node is rewound although it has dropped the pages
@@ -214,7 +213,6 @@ enum class PlantedBug : uint16_t {
   kHomeReturnsEarly,       // a region runs a bucket before the former home's writes arrive
   kDropWithoutRegion,      // parcels leave out the records of a closed bucket
   kRetryAbroad,            // a client repeats a write in another region
-  kStrandedWriteCrosses,   // a write crosses before a second replica has it
   kClaimsUnheard,          // a region does not hear that another one runs a bucket
   kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
   kNeighbourForgotten,     // a node speaks for its region without a neighbour that others reach
@@ -443,7 +441,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "counts-expired",
                         "flush-dropped",
                         "receipts-dropped",
-                        "revocation-untold",
+                        "stored-before-arrival",
                         "resend-unnamed",
                         "resend-unordered",
                         "return-unheard",
@@ -495,7 +493,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "removal-not-saved",
                         "hints-not-saved",
                         "own-rows-not-saved",
-                        "rollback-saves-row",
                         "outline-saved-as-image",
                         "drop-stops-saving",
                         "short-history-used",
@@ -526,7 +523,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "home-returns-early",
                         "drop-without-region",
                         "retry-abroad",
-                        "stranded-write-crosses",
                         "claims-unheard",
                         "vote-ignored",
                         "neighbour-forgotten",
@@ -689,7 +685,7 @@ inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
                                                 PlantedBug::kResignationUntold,
                                                 PlantedBug::kAddSkipsPresent,
                                                 PlantedBug::kReceiptsDropped,
-                                                PlantedBug::kRevocationUntold,
+                                                PlantedBug::kStoredBeforeArrival,
                                                 PlantedBug::kResendUnnamed,
                                                 PlantedBug::kResendUnordered,
                                                 PlantedBug::kFallbackAtOnce,
@@ -730,10 +726,10 @@ inline constexpr std::array kBugsWithoutSeed = {
     PlantedBug::kArchiveUnwritten,   PlantedBug::kBackfillSkipsDeleted,
     PlantedBug::kBackfillUnfenced,   PlantedBug::kPageHidesTombstones,
     PlantedBug::kPageListsOnce,      PlantedBug::kPageTrustsUnsettled,
-    PlantedBug::kRollbackSavesRow,   PlantedBug::kMarksInMemory,
-    PlantedBug::kOnlyLeaderMarks,    PlantedBug::kFloorUnchecked,
-    PlantedBug::kEnableWithoutVotes, PlantedBug::kCloseWithoutScan,
-    PlantedBug::kBatchUnconditional, PlantedBug::kUntrimmedNotCarried};
+    PlantedBug::kMarksInMemory,      PlantedBug::kOnlyLeaderMarks,
+    PlantedBug::kFloorUnchecked,     PlantedBug::kEnableWithoutVotes,
+    PlantedBug::kCloseWithoutScan,   PlantedBug::kBatchUnconditional,
+    PlantedBug::kUntrimmedNotCarried};
 
 // These need a cut inside a region, as in tests/simulator/regions/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

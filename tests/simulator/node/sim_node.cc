@@ -308,6 +308,7 @@ void SimNode::Stop() {
   reports_.clear();
   turns_.reset();
   trees_.reset();
+  arrival_checker_ = {};
   stopping_ = false;
   paused_until_ = {};
   verbs_.clear();
@@ -480,6 +481,7 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   const auto* const news = std::get_if<wire::LayoutNews>(&message);
   const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
+  arrival_checker_.NoteReceived(message);
   if (cluster::IsOfCluster(message)) {
     if (!cluster::IsGossip(message) && node_->Distrusts(from)) return;
     cluster_->Receive(MachineNow(), from, std::move(message));
@@ -660,9 +662,8 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
         notice->reports.clear();
         notice->clock = {};
       }
-      if (const std::string_view wrong = HintChecker::CheckSend(message); !wrong.empty()) {
-        setting_.listener->CheckerFailed(setting_.index, std::string(wrong));
-      }
+      ReportViolation(HintChecker::CheckSend(message));
+      ReportViolation(arrival_checker_.CheckSend(message));
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));

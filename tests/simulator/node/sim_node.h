@@ -32,6 +32,7 @@
 #include "tests/simulator/bugs/move_bugs.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/bugs/region_bugs.h"
+#include "tests/simulator/checkers/arrival_checker.h"
 #include "tests/simulator/checkers/hint_checker.h"
 #include "tests/simulator/checkers/redis/row_checker.h"
 #include "tests/simulator/clock.h"
@@ -330,6 +331,8 @@ class SimNode {
   // True also if they are not known, or if a row cannot be read.
   bool TreesMatchRows(uint32_t partition) const;
   void TellReaped(const storage::StoreVerb& verb);
+  // Ignores an empty text.
+  void ReportViolation(std::string_view violation) const;
   void TakeVerb(storage::StoreVerb verb);
   void ScheduleTurn();
   void StoreTurn();
@@ -393,6 +396,7 @@ class SimNode {
   uint64_t life_ = 0;
   SimSubscriber subscriber_;
   RowChecker row_checker_;
+  ArrivalChecker arrival_checker_;
   HintChecker hint_checker_;
   std::set<uint64_t> published_early_;  // the numbers of messages, by an injected bug
   uint64_t reads_ = 0;

@@ -60,6 +60,9 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
   auto* put = std::get_if<storage::PutVerb>(&verb->action);
   auto* join = std::get_if<storage::JoinVerb>(&verb->action);
   switch (setting_.bug) {
+    case PlantedBug::kStoredBeforeArrival:
+      verb->draft_series = 0;
+      break;
     case PlantedBug::kDropHint:
       if (join != nullptr && verb->hint_owner) join->record.clear();
       return true;
@@ -374,9 +377,6 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   }
   if (setting_.bug == PlantedBug::kReceiptsDropped) {
     if (auto* write = std::get_if<wire::WriteRequest>(message)) write->receipts.clear();
-  }
-  if (setting_.bug == PlantedBug::kRevocationUntold) {
-    if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->revoked_life = 0;
   }
   if (setting_.bug == PlantedBug::kGenerationUnchecked) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->granted = true;

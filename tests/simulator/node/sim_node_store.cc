@@ -37,12 +37,14 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
   setting_.listener->Reaped(setting_.index, verb.key, record);
 }
 
+void SimNode::ReportViolation(std::string_view violation) const {
+  if (!violation.empty()) setting_.listener->CheckerFailed(setting_.index, std::string(violation));
+}
+
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
-  if (const std::string_view wrong = hint_checker_.CheckVerb(verb); !wrong.empty()) {
-    setting_.listener->CheckerFailed(setting_.index, std::string(wrong));
-  }
+  ReportViolation(hint_checker_.CheckVerb(verb));
   if (setting_.bug == PlantedBug::kColdReadIgnoresTerm) cold_reads_.NoteVerb(verb);
   if (KnowsVersions()) {
     const TableSize old{"bytes of old replies and messages in a vote",
@@ -103,6 +105,7 @@ void SimNode::WatchedTurns::ReportSecondRound(const storage::StoreVerb& verb) {
 bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
                                 std::vector<storage::StoreResult>* results) {
   if (!node_->PlantInVerb(verb)) return true;
+  node_->ReportViolation(node_->arrival_checker_.CheckVerb(*verb));
   if (auto refusal = node_->table_faults_->Refusal(node_->ProcessNow().monotonic, *verb)) {
     results->push_back(*std::move(refusal));
     return true;
@@ -126,9 +129,8 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   const bool stands_in = verb->hint_owner.has_value();
   const std::string key = verb->key;
   const size_t results_before = results->size();
-  if (node_->undo_) node_->undo_->history().BeforeVerb(this, *verb);
+  if (node_->undo_) node_->undo_->history().BeforeVerb(*verb);
   if (!Turns::Run(verb, fetch, results)) return false;
-  if (node_->undo_) node_->undo_->history().AfterVerb(this, node_->history_tick());
   if (results->size() == results_before) return true;
   storage::StoreResult& result = results->back();
   const Setting& setting = node_->setting_;
@@ -159,8 +161,9 @@ bool SimNode::WatchedTurns::RunBatch(std::span<storage::StoreVerb> verbs,
                                      std::vector<storage::StoreResult>* results) {
   // Only a promise is ever answered by its planted bug, and no batch has one.
   for (storage::StoreVerb& verb : verbs) CHECK(node_->PlantInVerb(&verb));
+  node_->ReportViolation(node_->arrival_checker_.CheckVerb(verbs.front()));
   if (node_->undo_) {
-    for (const storage::StoreVerb& verb : verbs) node_->undo_->history().BeforeVerb(this, verb);
+    for (const storage::StoreVerb& verb : verbs) node_->undo_->history().BeforeVerb(verb);
   }
   return Turns::RunBatch(verbs, fetches, results);
 }

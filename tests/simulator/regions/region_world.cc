@@ -331,22 +331,9 @@ void RegionWorld::StrandWrites() {
     }
     return for_neighbours(&Network::Slow);
   }
-  SimNode& node = At(*stranded_);
-  if (bug_ == PlantedBug::kStrandedWriteCrosses && node.running()) {
-    const std::string key =
-        storage::EncodeKey({ring::TokenOf(kEverywhereBucket, HomeJudge::kKey).value,
-                            kEverywhereBucket, HomeJudge::kKey});
-    const wire::WriteRequest write{.key = key,
-                                   .record = node.RecordOf(key),
-                                   .budget = seconds(1),
-                                   .hint_for = {},
-                                   .background = true};
-    for (NodeIndex far; far.value < plan_.nodes && !write.record.empty(); ++far.value) {
-      if (RegionOf(far) != RegionOf(*stranded_) && At(far).ready())
-        At(far).Receive(node.id(), write);
-    }
+  if (At(*stranded_).running()) {
+    TakeDown(*stranded_, random_.Chance(1, 2) ? Fault::kKill : Fault::kPowerLoss);
   }
-  if (node.running()) TakeDown(*stranded_, random_.Chance(1, 2) ? Fault::kKill : Fault::kPowerLoss);
   for_neighbours(&Network::Restore);
   ScheduleStart(*std::exchange(stranded_, std::nullopt), milliseconds(random_.Between(500, 3'000)));
 }

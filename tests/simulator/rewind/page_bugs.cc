@@ -9,6 +9,7 @@
 #include "storage/features/undo/undo_page.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
+#include "tests/simulator/rewind/row_history.h"
 
 namespace eddy::sim {
 
@@ -21,13 +22,10 @@ struct SavedImage {
 
 // `images`: all of one row, oldest first.
 void PlantInImages(PlantedBug bug, const RowPlace& place, bool is_removed,
-                   const RowHistory& history, std::vector<SavedImage>* images) {
+                   std::vector<SavedImage>* images) {
   constexpr size_t kOutlinedBytesMin = 1'000;
   for (SavedImage& image : *images) {
     if (bug == PlantedBug::kNewestImageWins) image.before = images->back().before;
-    if (bug == PlantedBug::kRollbackSavesRow && image.before.empty()) {
-      image.before = history.Revoked(place.second, image.tick);
-    }
     if (bug == PlantedBug::kOutlineSavedAsImage && place.first == storage::Space::kData &&
         image.before.size() >= kOutlinedBytesMin && !storage::IsVoted(image.before)) {
       image.before = storage::EncodeRecord(*storage::DecodeOutline(image.before));
@@ -46,8 +44,7 @@ void PlantInImages(PlantedBug bug, const RowPlace& place, bool is_removed,
 
 }  // namespace
 
-storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine,
-                                  const RowHistory& history) {
+storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine) {
   storage::WriteBatch pages = CopyRows(engine, storage::Space::kUndo);
   if (!IsOfRewinds(bug)) return pages;
   if (bug == PlantedBug::kImageInLaterBatch && !pages.empty()) pages.pop_back();
@@ -60,7 +57,7 @@ storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine,
   }
   pages.clear();
   for (auto& [place, images] : rows) {
-    PlantInImages(bug, place, engine->Peek(place.first, place.second) == nullptr, history, &images);
+    PlantInImages(bug, place, engine->Peek(place.first, place.second) == nullptr, &images);
     for (const SavedImage& image : images) {
       const std::string key = storage::UndoPageKey(image.tick, static_cast<uint32_t>(pages.size()));
       std::string page;

@@ -3,12 +3,10 @@
 
 #include "storage/memory_engine.h"
 #include "tests/simulator/bugs/planted_bug.h"
-#include "tests/simulator/rewind/row_history.h"
 
 namespace eddy::sim {
 
 // The engine's undo pages, as a store with this bug would have written them.
-storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine,
-                                  const RowHistory& history);
+storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine);
 
 }  // namespace eddy::sim

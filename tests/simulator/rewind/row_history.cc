@@ -7,7 +7,6 @@
 #include "storage/features/chunk_summaries.h"
 #include "storage/hints/hint_key.h"
 #include "storage/identity.h"
-#include "storage/records/apply.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -22,6 +21,7 @@ std::string WithoutSeal(std::string_view key, std::string row) {
 }
 
 bool MayChangeItsRow(const storage::StoreVerb& verb) {
+  if (verb.draft_series != 0) return false;
   return std::holds_alternative<storage::PutVerb>(verb.action) ||
          std::holds_alternative<storage::DeleteVerb>(verb.action) ||
          std::holds_alternative<storage::EditVerb>(verb.action) ||
@@ -69,32 +69,14 @@ std::string RowHistory::CurrentRecord(storage::Turns* turns, const std::string& 
   return row == nullptr ? std::string() : WithoutSeal(key, *row);
 }
 
-void RowHistory::BeforeVerb(storage::Turns* turns, const storage::StoreVerb& verb) {
-  running_rollback_.reset();
+void RowHistory::BeforeVerb(const storage::StoreVerb& verb) {
   if (std::holds_alternative<storage::PutMetaVerb>(verb.action)) {
     touched_.insert(RowPlace(storage::Space::kMeta, verb.key));
   }
   if (!MayChangeItsRow(verb)) return;
-  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
-  const bool is_rollback = join != nullptr && join->replaces;
-  if (verb.hint_owner) {
-    const RowPlace hint(storage::Space::kHints, storage::EncodeHintKey(*verb.hint_owner, verb.key));
-    touched_.insert(hint);
-    if (is_rollback) replaced_hints_[hint] = turns->undo().tick();
-    return;
-  }
-  touched_.insert(RowPlace(storage::Space::kData, verb.key));
-  if (!is_rollback) return;
-  running_rollback_ = Rollback{
-      .key = verb.key, .revoked = CurrentRecord(turns, verb.key), .revision = engine_->Revision()};
-}
-
-void RowHistory::AfterVerb(storage::Turns* turns, uint64_t tick) {
-  if (!running_rollback_) return;
-  running_rollback_->replacement = CurrentRecord(turns, running_rollback_->key);
-  if (running_rollback_->replacement == running_rollback_->revoked) return;
-  running_rollback_->tick = tick;
-  rollbacks_.push_back(*running_rollback_);
+  touched_.insert(verb.hint_owner ? RowPlace(storage::Space::kHints,
+                                             storage::EncodeHintKey(*verb.hint_owner, verb.key))
+                                  : RowPlace(storage::Space::kData, verb.key));
 }
 
 void RowHistory::BeginTick(storage::Turns* turns, uint64_t tick) {
@@ -114,7 +96,6 @@ void RowHistory::BeginTick(storage::Turns* turns, uint64_t tick) {
 void RowHistory::ForgetLostWrites() {
   touched_.clear();
   const uint64_t revision = engine_->Revision();
-  while (!rollbacks_.empty() && rollbacks_.back().revision >= revision) rollbacks_.pop_back();
   for (TickEnd& end : ends_) {
     if (end.revision < revision) continue;
     if (end.revision > revision) end.written = ReadHeldRows(engine_);
@@ -130,31 +111,7 @@ HeldRows RowHistory::At(uint64_t tick) const {
   if (end->revision < engine_->Revision()) {
     for (const auto& [place, row] : end->staged) rows[place] = row;
   }
-  // The command has run again elsewhere, and must not count twice.
-  for (const Rollback& rollback : rollbacks_) {
-    if (rollback.tick <= tick || rollback.revision >= engine_->Revision()) continue;
-    const auto row = rows.find(RowPlace(storage::Space::kData, rollback.key));
-    if (row == rows.end()) continue;
-    storage::JoinVerb held{.record = row->second.value_or(std::string())};
-    if (row->second == rollback.revoked) {
-      rows.erase(row);
-    } else if (storage::ApplyJoin(&held, rollback.replacement, {}).value() !=
-               rollback.replacement) {
-      row->second.reset();  // revoked too, unless the row was removed in between
-    }
-  }
-  // A store shows no staged hint, so it is unknown which state of it a rollback has revoked.
-  for (const auto& [hint, replaced_at] : replaced_hints_) {
-    if (replaced_at > tick && rows.contains(hint)) rows[hint].reset();
-  }
   return rows;
-}
-
-std::string_view RowHistory::Revoked(std::string_view key, uint64_t tick) const {
-  for (const Rollback& rollback : rollbacks_) {
-    if (rollback.key == key && rollback.tick == tick) return rollback.revoked;
-  }
-  return {};
 }
 
 }  // namespace eddy::sim

@@ -32,8 +32,7 @@ class RowHistory {
   // Borrows the engine.
   explicit RowHistory(storage::MemoryEngine* engine) : engine_(engine) {}
 
-  void BeforeVerb(storage::Turns* turns, const storage::StoreVerb& verb);
-  void AfterVerb(storage::Turns* turns, uint64_t tick);
+  void BeforeVerb(const storage::StoreVerb& verb);
   // All earlier ticks have ended. After a restart, the tick may be lower than before.
   void BeginTick(storage::Turns* turns, uint64_t tick);
   // After each commit, and before the first write that follows a crash.
@@ -42,8 +41,6 @@ class RowHistory {
 
   // What a checkpoint that is taken now must rewind to. An empty value stands for absence too.
   HeldRows At(uint64_t tick) const;
-  // The record that a rollback has replaced in this tick; empty: none.
-  std::string_view Revoked(std::string_view key, uint64_t tick) const;
 
  private:
   struct TickEnd {
@@ -52,22 +49,12 @@ class RowHistory {
     HeldRows written;
     HeldRows staged;  // for the batch that follows the revision
   };
-  struct Rollback {
-    std::string key;
-    std::string revoked;
-    uint64_t revision = 0;
-    uint64_t tick = 0;
-    std::string replacement = {};
-  };
 
   std::string CurrentRecord(storage::Turns* turns, const std::string& key) const;
 
   storage::MemoryEngine* const engine_;
   std::vector<TickEnd> ends_;   // ascending
   std::set<RowPlace> touched_;  // since the last commit
-  std::optional<Rollback> running_rollback_;
-  std::vector<Rollback> rollbacks_;
-  std::map<RowPlace, uint64_t> replaced_hints_;  // with the tick of the last rollback
 };
 
 }  // namespace eddy::sim

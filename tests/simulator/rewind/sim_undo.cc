@@ -90,7 +90,7 @@ RewoundNode SimUndo::Rewind(uint64_t to, bool has_all_buckets) {
   add(CopyRows(engine_, storage::Space::kData));
   add(CopyRows(engine_, storage::Space::kHints));
   add(CopyRows(engine_, storage::Space::kMeta));
-  add(UndoPagesWith(bug_, engine_, history_));
+  add(UndoPagesWith(bug_, engine_));
   RewoundNode rewound;
   rewound.tick = to;
   rewound.has_all_buckets = has_all_buckets;

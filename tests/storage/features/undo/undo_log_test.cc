@@ -173,22 +173,14 @@ TEST_F(UndoLogTest, SavesHintsTransactionRecordsAndSettings) {
             SettingsRowValue("first"));
 }
 
-TEST_F(UndoLogTest, ARollbackSavesAbsence) {
-  Set("revoked");
-  Pass(1);
-  Execute(1, JoinVerb{.record = EncodeRecord(PeersRecord(1, "resent")), .replaces = true});
-  Settle();
-  EXPECT_EQ(RecordAt(kFirstTick + 1), "");
-}
-
-TEST_F(UndoLogTest, ARollbackHidesEveryRevokedStateAndNoOlderOne) {
+TEST_F(UndoLogTest, ARollbackOfAnEarlierVersionHidesEveryRevokedStateAndNoOlderOne) {
   Set("replicated");
   const std::string replicated = store_->Peek(kKey, Tier::kDisk);
   for (const char* value : {"first", "second", "in the tick of the rollback"}) {
     Pass(1);
     Set(value);
   }
-  Execute(1, JoinVerb{.record = replicated, .replaces = true});
+  undo().NoteChange({.key = kKey, .before = {}, .replacement = replicated}, replicated);
   Settle();
   WriteBatch pages;
   const auto copy = [&](std::string_view key, std::string_view page) {
