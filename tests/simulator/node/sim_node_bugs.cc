@@ -62,7 +62,7 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
   switch (setting_.bug) {
     case PlantedBug::kStoredBeforeArrival:
       verb->draft_series = 0;
-      break;
+      return true;
     case PlantedBug::kDropHint:
       if (join != nullptr && verb->hint_owner) join->record.clear();
       return true;
