@@ -343,7 +343,8 @@ class Store {
   // The turn under way: what it writes, and the verbs that wait for that or for a sync.
   StagedWrites turn_;
   PendingResults pending_;
-  std::unordered_map<std::string, Draft> drafts_;  // by the key of the row; lookup only
+  // By the key of the row.
+  std::unordered_map<std::string, Draft> drafts_;  // lookup only
 
   // Whose dots are ours; none: it has a twin, and the next row of the actor's names another one.
   ActorId actor_;

@@ -65,9 +65,11 @@ class Drafts {
   void Release(Draft* draft);
 
   // Keys are known by their hashes, because a collision only causes a needless wait.
-  std::unordered_map<uint64_t, Line> lines_;    // lookup only
-  std::unordered_set<uint64_t> awaited_;        // by waiting writes; lookup only
-  std::unordered_map<uint64_t, Draft> drafts_;  // by operation; lookup only
+  std::unordered_map<uint64_t, Line> lines_;  // lookup only
+  // The keys of the waiting writes.
+  std::unordered_set<uint64_t> awaited_;  // lookup only
+  // By operation.
+  std::unordered_map<uint64_t, Draft> drafts_;  // lookup only
   std::vector<storage::StoreVerb> waiting_;     // in their order
   uint32_t series_ = 0;
   bool has_freed_key_ = false;

@@ -26,7 +26,7 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
     if (request.connection == 0 || !has_leader) return false;
   }
   // The leader stores a command with an id only after another node has it, which w = 1 must not
-  // wait for. A leader of version 0.6 takes it back instead, and needs its journal on disk for that.
+  // wait for. A leader of version 0.6 takes it back instead, which needs its journal on disk.
   return bucket.one_order() ||
          (quorum.w >= 2 &&
           bucket.durability.value_or(node_.options.durability) != storage::Durability::kMemory);
