@@ -25,7 +25,7 @@ add_subdirectory(auth/acl)
 add_subdirectory(api/dynamodb)
 add_subdirectory(insight)
 add_subdirectory(api/redis/lua)
-eddy_library(eddy_process_figures SOURCES memory/allocator.cc monitor/metrics/process_figures.cc)
+eddy_library(eddy_process_figures SOURCES memory/allocator.cc metrics/process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp
@@ -75,7 +75,7 @@ eddy_library(eddy_rows
   SOURCES api/rows/command_attempts.cc api/rows/index_reader.cc api/rows/index_writer.cc api/rows/page_builder.cc
           api/rows/row_ranges.cc api/rows/row_service.cc
   LINKS eddy_base eddy_storage eddy_wire eddy_node fmt::fmt)
-eddy_library(eddy_route_policy SOURCES peers/route_policy.cc peers/tcp_loss.cc peers/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
+eddy_library(eddy_route_policy SOURCES peers/route_policy.cc runtime/tcp_loss.cc peers/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
           memory/reply_memory.cc memory/write_cost.cc
@@ -92,23 +92,24 @@ add_custom_command(
 eddy_library(eddy_page SOURCES ${page} LINKS eddy_http_parser)
 
 eddy_library(eddy_server
-  SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc api/key_lister.cc monitor/metrics/key_samples.cc
-          monitor/metrics/key_tracer.cc api/redis/events/key_watch.cc monitor/metrics/latencies.cc monitor/log_sink.cc
-          monitor/metrics/metrics.cc process.cc
+  SOURCES admin/backup_keeper.cc api/door_access.cc store/inspector.cc api/key_lister.cc metrics/key_samples.cc
+          metrics/key_tracer.cc api/redis/events/key_watch.cc metrics/latencies.cc runtime/log_sink.cc
+          metrics/metrics.cc process.cc
           api/redis/events/timer_recovery.cc
-          store/reader_pool.cc service_manager.cc shard.cc monitor/metrics/slow_operations.cc store/store_runner.cc store/sync_thread.cc
-          watchdog.cc
-          store/bucket_sections.cc config/config_check.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
+          store/reader_pool.cc service_manager.cc shard/shard.cc metrics/slow_operations.cc store/store_runner.cc store/sync_thread.cc
+          runtime/watchdog.cc
+          store/bucket_sections.cc config_check.cc shard/data_directory.cc runtime/event_loop.cc api/listeners.cc reload.cc
+          runtime/shutdown.cc admin/admin_router.cc
           net/exposure.cc peers/peer_network.cc peers/stored_addresses.cc net/tls_gates.cc
           peers/busy_beacon.cc
-          admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc
+          monitor/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/held_replies.cc admin/changes/region_rename.cc
           admin/changes/loss_list.cc admin/changes/loss_verifier.cc
           admin/changes/admin_cancel.cc admin/changes/bucket_moves.cc admin/changes/change_gate.cc admin/changes/change_judge.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc store/drop_passes.cc
           api/quorum_view.cc
-          monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/metrics/node_metrics.cc
+          monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc
           monitor/readiness_log.cc monitor/writer_names.cc
-          admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/metrics/stream_metrics.cc
+          admin/admin_backups.cc monitor/last_backup.cc runtime/log_buffer.cc api/dynamodb/streams/stream_metrics.cc
           admin/admin.cc admin/changes/admin_changes.cc admin/settings/leader_checks.cc admin/changes/region_checks.cc
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/crowded_slot.cc
@@ -119,7 +120,7 @@ eddy_library(eddy_server
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
           api/changes/cache_feed.cc
           config/background_rate.cc
-          config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
+          config/cluster_buckets.cc command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/database_guards.cc config/service_variables.cc
           api/http/http_admin.cc api/http/http_changes.cc api/http/http_conditions.cc api/http/http_browser.cc api/http/http_door.cc
@@ -129,7 +130,7 @@ eddy_library(eddy_server
           api/http/data/frames.cc api/http/data/range_call.cc api/http/data/shown_key.cc
           api/http/http_message.cc
           api/http/http_page.cc api/http/http_test_cluster.cc api/http/http_tables.cc api/http/http_transaction.cc
-          peers/fault_gate.cc peers/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc
+          peers/fault_gate.cc runtime/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc
           api/native/native_door.cc peers/peer_dialling.cc peers/peer_transport.cc peers/refusals.cc net/socket_address.cc
           net/tcp_connection.cc
           net/tcp_listener.cc
@@ -138,7 +139,7 @@ eddy_library(eddy_server
           api/native/announcement.cc peers/resolver.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
-          auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/metrics/request_history.cc
+          auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc metrics/request_history.cc
           memory/memory_governor.cc
           net/connection_batch.cc net/socket_batch.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_rows eddy_tables eddy_dynamodb eddy_tls eddy_page

@@ -13,8 +13,8 @@
 
 #include <fmt/core.h>
 
-#include "server/clock.h"
 #include "server/config/cores.h"
+#include "server/runtime/clock.h"
 #include "server/service_manager.h"
 #include "storage/identity.h"
 #include "storage/rocks/rocks_engine.h"

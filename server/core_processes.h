@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/log.h"
-#include "server/config/command_line.h"
+#include "server/command_line.h"
 #include "server/config/config.h"
 
 namespace eddy::server {

@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "server/monitor/log_sink.h"
+#include "server/runtime/log_sink.h"
 
 namespace eddy::server {
 

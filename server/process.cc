@@ -21,12 +21,12 @@
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
-#include "server/detached_call.h"
+#include "server/config/version.h"
 #include "server/process_tables.h"
 #include "server/reload.h"
+#include "server/runtime/detached_call.h"
 #include "server/service_manager.h"
 #include "server/store/bucket_sections.h"
-#include "server/version.h"
 
 namespace eddy::server {
 

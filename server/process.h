@@ -34,22 +34,22 @@
 #include "server/api/listeners.h"
 #include "server/auth/authority.h"
 #include "server/auth/first_user.h"
-#include "server/clock.h"
-#include "server/config/command_line.h"
+#include "server/command_line.h"
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
-#include "server/event_loop.h"
-#include "server/monitor/log_sink.h"
 #include "server/monitor/monitor.h"
 #include "server/net/exposure.h"
 #include "server/net/input_age.h"
 #include "server/net/tls_gates.h"
-#include "server/peers/fault_table.h"
 #include "server/peers/peer_network.h"
-#include "server/process_context.h"
-#include "server/shard.h"
-#include "server/shutdown.h"
-#include "server/store/data_directory.h"
+#include "server/runtime/clock.h"
+#include "server/runtime/event_loop.h"
+#include "server/runtime/fault_table.h"
+#include "server/runtime/log_sink.h"
+#include "server/runtime/process_context.h"
+#include "server/runtime/shutdown.h"
+#include "server/shard/data_directory.h"
+#include "server/shard/shard.h"
 #include "server/store/inspector.h"
 
 namespace eddy::server {
@@ -62,7 +62,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
     ExitCode exit;
     std::string text;
   };
-  // Runs as server/detached_call.h says.
+  // Runs as server/runtime/detached_call.h says.
   using Reread = std::function<Result<Config>()>;
   struct Options {
     // The same object as `log`, if its level may be changed while the process runs.

@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "server/config/command_line.h"
+#include "server/command_line.h"
 #include "server/config/cores.h"
 #include "server/core_processes.h"
 #include "server/fatal_signals.h"
 #include "server/memory/allocator.h"
-#include "server/monitor/log_sink.h"
 #include "server/process.h"
+#include "server/runtime/log_sink.h"
 #include "server/service_manager.h"
 
 namespace eddy::server {

@@ -12,7 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/admin_calls.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "server/api/json_input.h"
 
 namespace eddy::server {

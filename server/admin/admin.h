@@ -6,7 +6,7 @@
 #include "base/time.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "server/peers/fault_table.h"
+#include "server/runtime/fault_table.h"
 #include "storage/hints/hint_ledger.h"
 #include "wire/admin.h"
 

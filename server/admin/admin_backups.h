@@ -1,7 +1,7 @@
 // The admin calls about the record of backups (server/monitor/last_backup.h). Loop thread only.
 #pragma once
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,4 @@
-// The admin calls by subject. Each takes a JSON object whose members server/admin/admin_table.h
+// The admin calls by subject. Each takes a JSON object whose members server/api/admin_table.h
 // names, and gives one; kInvalidArgument for values that make no sense.
 #pragma once
 
@@ -14,14 +14,14 @@
 #include "base/status.h"
 #include "ring/layout.h"
 #include "server/admin/admin.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "server/insight/verdict/health.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
 
 // The arguments as an object; empty where none are given. kInvalidArgument for one that the call
-// does not take (server/admin/admin_table.h).
+// does not take (server/api/admin_table.h).
 AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request);
 wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnswer& answer);
 // The reply of what `run` answers. An argument of a type that the call does not expect makes the
@@ -34,7 +34,7 @@ inline constexpr size_t kShownReplicas = 3;
 std::map<NodeId, uint64_t> ReplicasByMember(const ring::Layout& layout);
 
 Status CheckIsMember(const cluster::Cluster& cluster);
-// Requires a member. The port has put the authenticated user into `by` (server/auth/door_access.h).
+// Requires a member. The port has put the authenticated user into `by` (server/api/door_access.h).
 cluster::Orderer OrdererOf(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // Adds the `verdict` and the `headline` that a plan would cause.
 void AddVerdict(const std::optional<insight::Health>& health, nlohmann::ordered_json* plan);

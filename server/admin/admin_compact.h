@@ -1,7 +1,7 @@
 // The admin calls behind `eddyctl compact` (server/monitor/space_reclaimer.h). Loop thread only.
 #pragma once
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 
 namespace eddy::server {
 

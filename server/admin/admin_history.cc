@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/monitor/metrics/request_history.h"
+#include "server/metrics/request_history.h"
 
 namespace eddy::server {
 

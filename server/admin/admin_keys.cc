@@ -11,9 +11,9 @@
 #include "ring/token.h"
 #include "server/admin/crowded_slot.h"
 #include "server/config/cluster_buckets.h"
-#include "server/monitor/metrics/full_keys.h"
-#include "server/monitor/metrics/key_samples.h"
-#include "server/monitor/metrics/key_tracer.h"
+#include "server/metrics/full_keys.h"
+#include "server/metrics/key_samples.h"
+#include "server/metrics/key_tracer.h"
 #include "storage/records/key.h"
 
 namespace eddy::server {

@@ -14,7 +14,7 @@ namespace eddy::server {
 AdminAnswer ShowKeyLoads(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 // Begins the trace `id` of a key, and says `begun`; from then on, the `requests` that it has seen
-// (server/monitor/metrics/key_tracer.h).
+// (server/metrics/key_tracer.h).
 AdminAnswer TraceKey(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 // By bucket (node/routing/staleness.h): `predicted`, the share of reads with `r` that would miss a

@@ -17,7 +17,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/routing/bucket.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "storage/engine.h"
 #include "wire/admin.h"
 
@@ -44,7 +44,7 @@ AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject,
 AdminAnswer PageOfSiblings(storage::Engine* engine, const LookSubject& subject,
                            const nlohmann::ordered_json& arguments);
 
-// Requires a call with a RowsHandler (server/admin/admin_table.h). Errors as with RunAdmin.
+// Requires a call with a RowsHandler (server/api/admin_table.h). Errors as with RunAdmin.
 wire::AdminReply RunLook(storage::Engine* engine, const LookSubject& subject,
                          const wire::AdminRequest& request);
 

@@ -13,15 +13,15 @@
 #include "node/node.h"
 #include "node/routing/read_choice.h"
 #include "ring/member.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "server/config/config.h"
 #include "server/insight/keys/hidden_names.h"
+#include "server/metrics/key_samples.h"
+#include "server/metrics/key_tracer.h"
+#include "server/metrics/latencies.h"
+#include "server/metrics/slow_operations.h"
 #include "server/monitor/event_log.h"
-#include "server/monitor/log_sink.h"
-#include "server/monitor/metrics/key_samples.h"
-#include "server/monitor/metrics/key_tracer.h"
-#include "server/monitor/metrics/latencies.h"
-#include "server/monitor/metrics/slow_operations.h"
+#include "server/runtime/log_sink.h"
 #include "storage/engine.h"
 #include "storage/features/undo/undo_log.h"
 #include "storage/hints/hint_ledger.h"
@@ -83,7 +83,7 @@ AdminAnswer ShowRequests(const ProcessSubject& process, const nlohmann::ordered_
 AdminAnswer ShowEvents(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer LevelOfLog(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
-// Requires a call with a ProcessHandler (server/admin/admin_table.h).
+// Requires a call with a ProcessHandler (server/api/admin_table.h).
 wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::AdminRequest& request);
 
 }  // namespace eddy::server

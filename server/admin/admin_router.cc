@@ -14,10 +14,10 @@
 #include "server/admin/admin_buckets.h"
 #include "server/admin/admin_looks.h"
 #include "server/admin/admin_process.h"
-#include "server/admin/admin_table.h"
 #include "server/admin/admin_undo.h"
 #include "server/admin/cluster_answers.h"
 #include "server/admin/settings/database_use.h"
+#include "server/api/admin_table.h"
 #include "server/api/key_lister.h"
 #include "server/store/narrowed_engine.h"
 

@@ -1,4 +1,4 @@
-// Runs each admin call where the type of its handler says (server/admin/admin_table.h), for clients
+// Runs each admin call where the type of its handler says (server/api/admin_table.h), for clients
 // and for other members, and owns the calls that wait: for the members, for a vote on settings, for
 // changed keys or for the disk. It does not check a client's rights; the listeners have done that.
 // Loop thread only.
@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "node/cluster/cluster.h"
+#include "server/admin/backup_keeper.h"
 #include "server/admin/changes/held_replies.h"
 #include "server/admin/member_rounds.h"
 #include "server/admin/settings/settings_sync.h"
@@ -20,12 +21,11 @@
 #include "server/api/native/call_relay.h"
 #include "server/auth/authority.h"
 #include "server/monitor/monitor.h"
-#include "server/peers/fault_table.h"
 #include "server/peers/peer_transport.h"
-#include "server/process_context.h"
-#include "server/shard.h"
-#include "server/store/backup_keeper.h"
-#include "server/store/data_directory.h"
+#include "server/runtime/fault_table.h"
+#include "server/runtime/process_context.h"
+#include "server/shard/data_directory.h"
+#include "server/shard/shard.h"
 #include "server/store/drop_passes.h"
 #include "server/store/inspector.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/text/base64.h"
 #include "server/config/cluster_buckets.h"
-#include "server/monitor/metrics/slow_operations.h"
+#include "server/metrics/slow_operations.h"
 
 namespace eddy::server {
 

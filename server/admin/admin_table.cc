@@ -1,4 +1,4 @@
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 
 #include <algorithm>
 
@@ -12,12 +12,12 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_slow.h"
 #include "server/admin/admin_undo.h"
-#include "server/admin/bucket_rules.h"
+#include "server/admin/backup_keeper.h"
 #include "server/admin/cluster_answers.h"
 #include "server/admin/cluster_links.h"
 #include "server/admin/settings/admin_settings.h"
 #include "server/admin/settings/bucket_plan.h"
-#include "server/store/backup_keeper.h"
+#include "server/monitor/bucket_rules.h"
 
 namespace eddy::server {
 

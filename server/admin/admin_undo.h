@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "node/cluster/cluster.h"
 #include "node/routing/bucket.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "storage/features/undo/undo_log.h"
 #include "wire/admin.h"
 

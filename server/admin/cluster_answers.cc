@@ -16,9 +16,9 @@
 #include "base/version.h"
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
-#include "server/admin/admin_table.h"
-#include "server/admin/bucket_rules.h"
+#include "server/api/admin_table.h"
 #include "server/api/http/http_json.h"
+#include "server/config/version.h"
 #include "server/insight/cluster_view.h"
 #include "server/insight/doctor/doctor.h"
 #include "server/insight/events.h"
@@ -34,7 +34,7 @@
 #include "server/insight/verdict/regions.h"
 #include "server/insight/verdict/restore_verdict.h"
 #include "server/insight/verdict/safety.h"
-#include "server/version.h"
+#include "server/monitor/bucket_rules.h"
 #include "wire/codec.h"
 
 namespace eddy::server {

@@ -24,8 +24,8 @@
 #include "node/routing/bucket.h"
 #include "ring/layout.h"
 #include "ring/layout_history.h"
-#include "server/admin/admin_table.h"
 #include "server/admin/member_rounds.h"
+#include "server/api/admin_table.h"
 #include "wire/admin.h"
 #include "wire/hello.h"
 

@@ -82,7 +82,7 @@ class Front {
   }
   // Without the buckets' names. nullopt: the node knows no cluster.
   virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
-  // As Prometheus reads it (server/monitor/metrics/metrics.h).
+  // As Prometheus reads it (server/metrics/metrics.h).
   // Without `with_names`, it names no table, and no bucket but the Redis databases.
   virtual std::string Metrics(bool with_names) = 0;
   virtual const ring::Layout& layout() = 0;

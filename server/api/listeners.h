@@ -29,15 +29,15 @@
 #include "server/api/redis/resp_clients.h"
 #include "server/auth/authority.h"
 #include "server/config/memory_plan.h"
-#include "server/monitor/metrics/slow_limits.h"
+#include "server/metrics/slow_limits.h"
 #include "server/net/client_memory.h"
 #include "server/net/connection_batch.h"
 #include "server/net/exposure.h"
 #include "server/net/input_age.h"
 #include "server/net/tcp_listener.h"
 #include "server/net/tls_gates.h"
-#include "server/process_context.h"
-#include "server/shard.h"
+#include "server/runtime/process_context.h"
+#include "server/shard/shard.h"
 
 namespace eddy::server {
 

@@ -10,10 +10,10 @@
 
 #include "base/text/size_text.h"
 #include "ring/layout.h"
-#include "server/api/redis/programs/script_time_limit.h"
 #include "server/config/background_rate.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
+#include "server/config/script_time_limit.h"
 #include "server/insight/settings/bucket_indexes.h"
 
 namespace eddy::server {

@@ -52,7 +52,7 @@ struct Config {
   std::string replaces;  // the member, lost for ever, in whose place the node comes; empty: none
   std::string data_dir = "eddy-data";
   std::string pid_file;  // empty: none is written
-  // Only by flag: whether clients may break the node's network (server/peers/fault_table.h).
+  // Only by flag: whether clients may break the node's network (server/runtime/fault_table.h).
   bool fault_injection = false;
 
   // [listeners]; 0: not opened

@@ -11,7 +11,7 @@
 #include "node/time_limit.h"
 #include "server/api/front.h"
 #include "server/memory/write_cost.h"
-#include "server/monitor/metrics/slow_operations.h"
+#include "server/metrics/slow_operations.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 

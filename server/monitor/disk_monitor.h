@@ -10,10 +10,10 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "server/metrics/process_figures.h"
 #include "server/monitor/lost_records.h"
-#include "server/monitor/metrics/process_figures.h"
 #include "server/monitor/node_events.h"
-#include "server/process_context.h"
+#include "server/runtime/process_context.h"
 #include "storage/engine.h"
 
 namespace eddy::server {

@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/monitor/metrics/metrics.h"
+#include "server/metrics/metrics.h"
 #include "server/store/inspector.h"
 #include "storage/rocks/durable_file.h"
 

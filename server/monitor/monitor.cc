@@ -8,13 +8,13 @@
 
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
-#include "server/admin/bucket_rules.h"
 #include "server/config/cluster_buckets.h"
-#include "server/detached_call.h"
+#include "server/config/version.h"
 #include "server/memory/allocator.h"
-#include "server/monitor/metrics/node_metrics.h"
-#include "server/monitor/metrics/process_figures.h"
-#include "server/version.h"
+#include "server/metrics/process_figures.h"
+#include "server/monitor/bucket_rules.h"
+#include "server/monitor/node_metrics.h"
+#include "server/runtime/detached_call.h"
 
 namespace eddy::server {
 

@@ -7,7 +7,7 @@
 
 #include <fmt/core.h>
 
-#include "server/version.h"
+#include "server/config/version.h"
 
 namespace eddy::server {
 

@@ -7,7 +7,7 @@
 
 #include "node/cluster/cluster.h"
 #include "server/monitor/event_log.h"
-#include "server/process_context.h"
+#include "server/runtime/process_context.h"
 #include "server/store/inspector.h"
 
 namespace eddy::server {

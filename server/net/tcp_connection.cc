@@ -13,9 +13,9 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "server/clock.h"
 #include "server/net/connection_batch.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/clock.h"
 
 namespace eddy::server {
 

@@ -11,7 +11,7 @@
 
 #include "server/api/http/http_hosts.h"
 #include "server/config/cores.h"
-#include "server/detached_call.h"
+#include "server/runtime/detached_call.h"
 #include "wire/codec.h"
 #include "wire/tls/issue.h"
 

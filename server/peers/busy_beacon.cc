@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "server/clock.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/clock.h"
 
 namespace eddy::server {
 

@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "base/time.h"
-#include "server/peers/fault_table.h"
-#include "server/peers/tcp_loss.h"
+#include "server/runtime/fault_table.h"
+#include "server/runtime/tcp_loss.h"
 #include "wire/peer_message.h"
 
 namespace eddy::server {

@@ -22,8 +22,8 @@
 #include "base/time.h"
 #include "gossip/member.h"
 #include "gossip/packet.h"
-#include "server/peers/fault_table.h"
 #include "server/peers/resolver.h"
+#include "server/runtime/fault_table.h"
 #include "wire/tls/datagram.h"
 
 namespace eddy::server {

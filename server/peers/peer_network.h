@@ -18,7 +18,7 @@
 #include "server/peers/gossip_door.h"
 #include "server/peers/peer_transport.h"
 #include "server/peers/stored_addresses.h"
-#include "server/process_context.h"
+#include "server/runtime/process_context.h"
 #include "wire/tls/datagram.h"
 
 namespace eddy::server {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "server/monitor/log_sink.h"
+#include "server/runtime/log_sink.h"
 #include "wire/hello.h"
 
 namespace eddy::server {

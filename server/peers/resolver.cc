@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "server/detached_call.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/detached_call.h"
 
 namespace eddy::server {
 

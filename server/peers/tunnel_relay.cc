@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/peers/tcp_loss.h"
+#include "server/runtime/tcp_loss.h"
 
 namespace eddy::server {
 

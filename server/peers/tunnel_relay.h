@@ -15,8 +15,8 @@
 #include "base/time.h"
 #include "ring/member.h"
 #include "server/net/tcp_connection.h"
-#include "server/peers/fault_table.h"
 #include "server/peers/tunnel_notice.h"
+#include "server/runtime/fault_table.h"
 
 namespace eddy::server {
 

@@ -131,15 +131,15 @@ class Rules(unittest.TestCase):
 
     def test_a_second_coroutine_type_in_the_server(self):
         for line in ("void await_suspend(Handle waiter);\n", "struct promise_type {};\n", "using promise_type = P;\n"):
-            self.fires(source_rules_test, "server/resp/task.h", HEADER + line, "use those of server/task.h")
-            for path in ("server/task.h", "client/client.h"):
+            self.fires(source_rules_test, "server/resp/task.h", HEADER + line, "use those of server/runtime/task.h")
+            for path in ("server/runtime/task.h", "client/client.h"):
                 self.assertEqual(self.findings(source_rules_test, {path: HEADER + line}), [])
 
     def test_a_part_of_the_memory_limit_outside_the_plan(self):
         def count(path, line):
             return sum("memory_plan.h" in finding for finding in self.findings(source_rules_test, {path: HEADER + line}))
         for line in ("auto bytes = *config_.memory_limit_bytes;\n", "auto bytes = plan_.limit / 8;\n"):
-            self.assertEqual((count("server/shard.h", line), count("server/config/plan.h", line)), (1, 0))
+            self.assertEqual((count("server/shard/shard.h", line), count("server/config/plan.h", line)), (1, 0))
 
     def test_a_run_that_depends_on_the_size_of_its_seed(self):
         def count(path, condition):

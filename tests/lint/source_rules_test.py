@@ -29,7 +29,7 @@ IMPURE_CODE = [
 UNORDERED = re.compile(r"\bunordered_(multi)?(map|set)\s*<")
 LOOKUP_ONLY = "// lookup only"
 
-COROUTINE_HEADER = "server/task.h"
+COROUTINE_HEADER = "server/runtime/task.h"
 COROUTINE_HOOK = re.compile(r"\b(await_suspend|promise_type)\b")
 
 # (pattern, what is wrong, whether tests may)

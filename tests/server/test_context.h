@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/monitor/node_events.h"
-#include "server/process_context.h"
+#include "server/runtime/process_context.h"
 
 namespace eddy::server {
 

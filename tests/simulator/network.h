@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "server/peers/tcp_loss.h"
+#include "server/runtime/tcp_loss.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/world.h"
 #include "wire/admin.h"

@@ -43,8 +43,9 @@ endmacro()
 # Code that runs when a process starts or an operator asks.
 eddy_unit(og
   "^server/(admin|config|insight)/"
-  "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
-  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector|undo_keeper))[.]cc"
+  "^server/(command_line|config_check|core_processes|fatal_signals|main|reload|run_node|service_manager)[.]cc"
+  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(inspector|undo_keeper))[.]cc"
+  "^server/(monitor/bucket_rules|runtime/shutdown|shard/data_directory)[.]cc"
   "^server/api/dynamodb/(table_|requests/(table_|request_shapes))"
   "^tests/simulator/eddy_sim[.]cc"
   "^tools/backup/(create/(backup_(creation|members|reports|service)|background_verifier)|store/aws_[a-z]+)[.]cc"
@@ -64,8 +65,8 @@ eddy_unit(o1
   "^server/api/redis/commands/resp_(dump|eddy|geo|lcs|move|sort|walk)[.]cc"
   "^server/api/redis/(events/(key_watch|timer_recovery)|programs/resp_(functions|libraries))[.]cc"
   "^server/api/redis/(resp_revocation|resp_secrets|resp_size_limits|pubsub/resp_monitors)[.]cc"
-  "^server/monitor/(disk_monitor|event_log|last_backup|log_sink|lost_records|monitor|node_events|readiness_log|space_reclaimer)[.]cc"
-  "^server/monitor/metrics/(key_tracer|metrics|node_metrics|request_history)[.]cc"
+  "^server/monitor/(disk_monitor|event_log|last_backup|lost_records|monitor|node_events|node_metrics|readiness_log|space_reclaimer)[.]cc"
+  "^server/(metrics/(key_tracer|metrics|request_history)|runtime/log_sink)[.]cc"
   "^server/(process_tables|store/bucket_sections|net/tcp_listener|peers/(gossip_door|peer_dialling))[.]cc"
   "^tools/(backup/|migrate/|[^/]+$)")
 # All other code.

@@ -7,11 +7,11 @@
 
 #include "base/text/figures.h"
 #include "ring/machine.h"
-#include "server/admin/bucket_rules.h"
 #include "server/admin/changes/new_losses.h"
 #include "server/admin/changes/region_checks.h"
 #include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
+#include "server/monitor/bucket_rules.h"
 
 namespace eddy::server {
 

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "ring/machine.h"
-#include "server/admin/bucket_rules.h"
+#include "server/monitor/bucket_rules.h"
 
 namespace eddy::server {
 

@@ -11,10 +11,10 @@
 
 #include "base/text/figures.h"
 #include "ring/machine.h"
-#include "server/admin/bucket_rules.h"
 #include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/verdict/bucket_rules.h"
+#include "server/monitor/bucket_rules.h"
 #include "storage/damage.h"
 
 namespace eddy::server {

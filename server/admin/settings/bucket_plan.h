@@ -7,7 +7,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 
 namespace eddy::server {
 

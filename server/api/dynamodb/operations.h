@@ -13,7 +13,7 @@
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/auth/acl/request.h"
 #include "server/auth/authority.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 
 namespace eddy::dynamodb {
 

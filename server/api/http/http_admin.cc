@@ -14,7 +14,7 @@
 #include "base/text/base64.h"
 #include "base/text/nearest.h"
 #include "base/text/text.h"
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "server/api/http/http_json.h"
 #include "server/api/json_input.h"
 

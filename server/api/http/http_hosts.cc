@@ -8,9 +8,9 @@
 
 #include "base/text/text.h"
 #include "server/api/http/http_message.h"
-#include "server/clock.h"
-#include "server/detached_call.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/clock.h"
+#include "server/runtime/detached_call.h"
 
 namespace eddy::server {
 

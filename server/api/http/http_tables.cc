@@ -8,10 +8,10 @@
 #include "server/api/dynamodb/authenticator.h"
 #include "server/api/dynamodb/caller_identity.h"
 #include "server/api/dynamodb/requests/api_error.h"
+#include "server/api/dynamodb/streams/stream_metrics.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/api/http/http_items.h"
-#include "server/monitor/metrics/metrics.h"
-#include "server/monitor/metrics/stream_metrics.h"
+#include "server/metrics/metrics.h"
 
 namespace eddy::server {
 

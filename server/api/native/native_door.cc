@@ -5,9 +5,9 @@
 
 #include <fmt/core.h>
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "server/api/changes/change_hub.h"
-#include "server/auth/door_access.h"
+#include "server/api/door_access.h"
 #include "server/peers/handshake.h"
 
 namespace eddy::server {

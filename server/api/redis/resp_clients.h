@@ -22,7 +22,6 @@
 #include "server/api/redis/programs/resp_batch.h"
 #include "server/api/redis/programs/resp_libraries.h"
 #include "server/api/redis/programs/resp_scripts.h"
-#include "server/api/redis/programs/script_time_limit.h"
 #include "server/api/redis/pubsub/leader_watch.h"
 #include "server/api/redis/pubsub/resp_channels.h"
 #include "server/api/redis/pubsub/resp_events.h"
@@ -34,6 +33,7 @@
 #include "server/api/redis/resp_size_limits.h"
 #include "server/api/redis/resp_statistics.h"
 #include "server/api/redis/resp_times.h"
+#include "server/config/script_time_limit.h"
 #include "wire/peer_message.h"
 
 namespace eddy::server {

@@ -18,7 +18,7 @@
 
 #include "base/time.h"
 #include "server/api/redis/resp_command.h"
-#include "server/monitor/metrics/slow_limits.h"
+#include "server/metrics/slow_limits.h"
 
 namespace eddy::server {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "server/api/rows/row_host.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

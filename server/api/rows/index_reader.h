@@ -9,7 +9,7 @@
 #pragma once
 
 #include "server/api/rows/row_host.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

@@ -12,7 +12,7 @@
 #include <functional>
 
 #include "server/api/rows/row_host.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

@@ -10,7 +10,7 @@
 
 #include "base/time.h"
 #include "server/api/rows/row_host.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 #include "wire/rows/row_page.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/time.h"
 #include "node/routing/bucket.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "tests/server/members.h"
 
 namespace eddy::server {

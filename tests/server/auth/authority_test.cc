@@ -12,9 +12,9 @@
 #include "base/random.h"
 #include "base/text/words.h"
 #include "model/types/key_steps.h"
+#include "server/api/door_access.h"
 #include "server/api/redis/resp_access.h"
 #include "server/auth/acl/hashed/password.h"
-#include "server/auth/door_access.h"
 
 namespace eddy::server {
 namespace {

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "server/detached_call.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/detached_call.h"
 
 namespace eddy::server {
 namespace {

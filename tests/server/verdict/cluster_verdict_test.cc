@@ -15,8 +15,8 @@
 
 #include "ring/machine.h"
 #include "ring/planner.h"
-#include "server/admin/bucket_rules.h"
 #include "server/admin/changes/region_checks.h"
+#include "server/monitor/bucket_rules.h"
 #include "tests/server/verdict/node_network.h"
 
 namespace eddy::server {

@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "server/admin/bucket_rules.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/doctor/diagnosis.h"
+#include "server/monitor/bucket_rules.h"
 #include "tests/simulator/operator/sim_admin.h"
 
 namespace eddy::sim {

@@ -7,9 +7,9 @@
 
 #include "server/admin/admin.h"
 #include "server/admin/admin_process.h"
-#include "server/admin/bucket_rules.h"
 #include "server/admin/changes/new_losses.h"
 #include "server/config/cluster_buckets.h"
+#include "server/monitor/bucket_rules.h"
 
 namespace eddy::sim {
 

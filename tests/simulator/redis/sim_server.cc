@@ -10,8 +10,8 @@
 #include "node/features/log/messages/log_messages.h"
 #include "server/api/redis/connection/resp_session.h"
 #include "server/api/redis/programs/resp_program.h"
-#include "server/evictions.h"
 #include "server/net/session.h"
+#include "server/shard/evictions.h"
 #include "tests/simulator/bugs/read_run_bugs.h"
 #include "tests/simulator/redis/redis_protocol.h"
 

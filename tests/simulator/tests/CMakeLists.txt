@@ -31,7 +31,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1..10 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
   eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2 DEEP)
-  # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.
+  # g++ 12 destroys some temporaries of a co_await twice (server/runtime/task.h), which clang's sanitizers cannot see.
   foreach(mode log streams tables)
     eddy_add_test(sim_asan_${mode}_test long ${PROJECT_SOURCE_DIR}/build/asan/bin/eddy-sim --${mode} --seeds 1..20)
     set_tests_properties(sim_asan_${mode}_test PROPERTIES TIMEOUT 1800 COST 200 PROCESSORS 2)

@@ -1,5 +1,5 @@
 // The files of one node's checkpoint on their way into a sink: which admin calls to make
-// (server/store/backup_keeper.h), and what becomes of the answers. A file that the sink already has
+// (server/admin/backup_keeper.h), and what becomes of the answers. A file that the sink already has
 // is not fetched. Knows no socket or clock. One thread.
 #pragma once
 

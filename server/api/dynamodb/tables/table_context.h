@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "server/api/dynamodb/tables/request_scope.h"
 #include "server/api/dynamodb/tables/table_host.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

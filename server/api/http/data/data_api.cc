@@ -4,6 +4,7 @@
 #include <memory>
 #include <string_view>
 
+#include "server/api/door_access.h"
 #include "server/api/http/data/batch_call.h"
 #include "server/api/http/data/batch_run.h"
 #include "server/api/http/data/command_call.h"
@@ -12,7 +13,6 @@
 #include "server/api/http/http_browser.h"
 #include "server/api/http/http_json.h"
 #include "server/api/http/http_request_id.h"
-#include "server/auth/door_access.h"
 
 namespace eddy::server {
 

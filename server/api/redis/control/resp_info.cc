@@ -20,7 +20,7 @@
 #include "server/api/redis/resp_call.h"
 #include "server/api/redis/resp_handlers.h"
 #include "server/api/redis/resp_health.h"
-#include "server/monitor/metrics/process_figures.h"
+#include "server/metrics/process_figures.h"
 
 namespace eddy::server {
 

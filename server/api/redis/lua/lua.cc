@@ -14,7 +14,7 @@
 #include "server/api/redis/lua/lua_internals.h"
 #include "server/api/redis/lua/lua_replies.h"
 #include "server/api/redis/lua/lua_sandbox.h"
-#include "server/system_clocks.h"
+#include "server/runtime/system_clocks.h"
 
 namespace eddy::server {
 

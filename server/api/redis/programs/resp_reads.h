@@ -18,7 +18,7 @@
 
 #include "server/api/front.h"
 #include "server/net/reply_window.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

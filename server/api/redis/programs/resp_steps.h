@@ -7,7 +7,7 @@
 //     way.Finish([](RespWriter* writer) { writer->Simple("OK"); });
 //   }
 //
-// The coroutine is Detached (server/task.h), so that a connection that closes does not leave the
+// The coroutine is Detached (server/runtime/task.h), so that a connection that closes does not leave the
 // command half done. It is cancelled when the node stops and drops its requests.
 #pragma once
 
@@ -21,7 +21,7 @@
 #include "server/api/redis/connection/resp_pipeline.h"
 #include "server/api/redis/programs/resp_reads.h"
 #include "server/api/redis/resp_call.h"
-#include "server/task.h"
+#include "server/runtime/task.h"
 
 namespace eddy::server {
 

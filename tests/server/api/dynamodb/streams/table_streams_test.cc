@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "server/api/dynamodb/requests/stream_names.h"
+#include "server/api/dynamodb/streams/stream_metrics.h"
 #include "server/insight/stream_health.h"
-#include "server/monitor/metrics/stream_metrics.h"
 
 namespace eddy::dynamodb {
 namespace {
