@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <functional>
 #include <string_view>
 #include <system_error>
 #include <variant>
@@ -316,9 +317,17 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   peers_->Serve(self.id, &*cluster_);
   listeners_->Serve({.shard = &*shard_,
                      .peers = &*peers_,
-                     .admin = &*admin_,
-                     .monitor = &*monitor_,
-                     .tables = &tables_->service()});
+                     .tables = &tables_->service(),
+                     .changes = &admin_->change_hub(),
+                     .relay = &admin_->relay(),
+                     .admin = std::bind_front(&AdminRouter::Run, &*admin_),
+                     .list_keys = std::bind_front(&AdminRouter::ListKeys, &*admin_),
+                     .sync_settings = std::bind_front(&AdminRouter::SyncSettings, &*admin_),
+                     .note_flush = std::bind_front(&NodeEvents::NoteFlush, &monitor_->events()),
+                     .status = [this] { return monitor_->Status(); },
+                     .why_not_ready = [this] { return monitor_->WhyNotReady(); },
+                     .bucket_rules = [this] { return monitor_->BucketRules(); },
+                     .metrics = [this](bool with_names) { return monitor_->Metrics(with_names); }});
   listeners_->Follow(cluster_->settings());
 }
 

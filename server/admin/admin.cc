@@ -13,7 +13,6 @@
 
 #include "server/admin/admin_calls.h"
 #include "server/api/admin_table.h"
-#include "server/api/json_input.h"
 
 namespace eddy::server {
 
@@ -90,21 +89,6 @@ AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {
   }
   return Json{{"begun", subject.node.StartSync(subject.now, *partition)},
               {"begun_at_us", Microseconds(subject.now.monotonic)}};
-}
-
-AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request) {
-  if (request.arguments.empty()) return Json::object();
-  AdminAnswer arguments = ParseJsonInput(request.arguments);
-  if (!arguments && arguments.error().code == Code::kTooLarge) return arguments;
-  if (!arguments || !arguments->is_object()) {
-    return Fail(Code::kInvalidArgument, "the arguments must be a JSON object");
-  }
-  const AdminCall* const call = FindAdminCall(request.call);
-  if (call == nullptr) return arguments;
-  std::vector<std::string_view> known;
-  for (const AdminArgument& argument : call->arguments()) known.push_back(argument.name);
-  if (Status ok = CheckAdminNames(*arguments, known); !ok) return std::unexpected(ok.error());
-  return arguments;
 }
 
 Status CheckAdminNames(const nlohmann::ordered_json& arguments,

@@ -20,9 +20,6 @@
 
 namespace eddy::server {
 
-// The arguments as an object; empty where none are given. kInvalidArgument for one that the call
-// does not take (server/api/admin_table.h).
-AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request);
 wire::AdminReply AdminReplyOf(const wire::AdminRequest& request, const AdminAnswer& answer);
 // The reply of what `run` answers. An argument of a type that the call does not expect makes the
 // JSON library throw, and that is kInvalidArgument.

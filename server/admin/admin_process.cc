@@ -26,6 +26,7 @@
 #include "server/config/config_show.h"
 #include "server/config/version.h"
 #include "server/metrics/process_figures.h"
+#include "server/monitor/bucket_rules.h"
 #include "storage/identity.h"
 #include "wire/hello.h"
 
@@ -227,6 +228,14 @@ wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::Admin
     const AdminAnswer arguments = AdminArgumentsOf(request);
     return arguments ? handler(process, *arguments) : arguments;
   });
+}
+
+AdminAnswer ShowBucketRules(const ProcessSubject& process,
+                            const nlohmann::ordered_json& arguments) {
+  const auto rules = BucketRulesOf(process.cluster.layouts(), process.node.layout().version(),
+                                   process.buckets, BucketNamingOf(arguments), &process.node);
+  if (rules) return insight::ToJson(*rules);
+  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
 }
 
 }  // namespace eddy::server

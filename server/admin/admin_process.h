@@ -79,6 +79,7 @@ void NameItem(const insight::HiddenNames& names, std::string_view bucket, std::s
 
 AdminAnswer ShowProcess(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer ShowSettings(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
+AdminAnswer ShowBucketRules(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer ShowRequests(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer ShowEvents(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer LevelOfLog(const ProcessSubject& process, const nlohmann::ordered_json& arguments);

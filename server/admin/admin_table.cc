@@ -1,6 +1,7 @@
 #include "server/api/admin_table.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "server/admin/admin_backups.h"
 #include "server/admin/admin_buckets.h"
@@ -17,7 +18,7 @@
 #include "server/admin/cluster_links.h"
 #include "server/admin/settings/admin_settings.h"
 #include "server/admin/settings/bucket_plan.h"
-#include "server/monitor/bucket_rules.h"
+#include "server/api/json_input.h"
 
 namespace eddy::server {
 
@@ -341,6 +342,21 @@ std::span<const AdminCall> AdminTable() { return kTable; }
 const AdminCall* FindAdminCall(std::string_view name) {
   const auto found = std::ranges::lower_bound(kTable, name, {}, &AdminCall::name);
   return found != kTable.end() && found->name == name ? &*found : nullptr;
+}
+
+AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request) {
+  if (request.arguments.empty()) return nlohmann::ordered_json::object();
+  AdminAnswer arguments = ParseJsonInput(request.arguments);
+  if (!arguments && arguments.error().code == Code::kTooLarge) return arguments;
+  if (!arguments || !arguments->is_object()) {
+    return Fail(Code::kInvalidArgument, "the arguments must be a JSON object");
+  }
+  const AdminCall* const call = FindAdminCall(request.call);
+  if (call == nullptr) return arguments;
+  std::vector<std::string_view> known;
+  for (const AdminArgument& argument : call->arguments()) known.push_back(argument.name);
+  if (Status ok = CheckAdminNames(*arguments, known); !ok) return std::unexpected(ok.error());
+  return arguments;
 }
 
 }  // namespace eddy::server

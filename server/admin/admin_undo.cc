@@ -13,7 +13,6 @@
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_process.h"
 #include "server/admin/backup_keeper.h"
-#include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/settings/undo_default.h"
 #include "storage/features/transaction_buckets.h"

@@ -34,6 +34,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "server/shard/data_directory.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -55,8 +56,7 @@ class BackupKeeper {
   // 1 to 64 of [A-Za-z0-9._-], and no dot in front.
   static bool IsId(std::string_view id);
 
-  // Makes a checkpoint in a directory that does not exist; see RocksEngine::Checkpoint.
-  using Make = std::function<Status(const std::string& directory, uint32_t tool_format)>;
+  using Make = DataDirectory::MakeCheckpoint;
   // `make`: null where the node has nothing on disk.
   BackupKeeper(const std::string& data_dir, Make make);
   BackupKeeper(const BackupKeeper&) = delete;

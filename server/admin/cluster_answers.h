@@ -26,13 +26,13 @@
 #include "ring/layout_history.h"
 #include "server/admin/member_rounds.h"
 #include "server/api/admin_table.h"
+#include "server/api/native/call_relay.h"
 #include "wire/admin.h"
 #include "wire/hello.h"
 
 namespace eddy::server {
 
-// By which a node asks another one for its wire::NodeStatus: the answer's `data` is a frame.
-inline constexpr std::string_view kStatusQuestion = "status";
+// The answer to kStatusQuestion.
 wire::AdminReply StatusAnswer(RequestId id, const wire::NodeStatus& status);
 
 // Whether others are asked for it.

@@ -1,5 +1,6 @@
 // Every admin call that there is, a row each: its handler, what it takes and what it is for. The
-// wire, HTTP and the docs go by it.
+// wire, HTTP and the docs go by it. The rows are in server/admin/admin_table.cc, beside the
+// handlers, so that the ports need not include those.
 #pragma once
 
 #include <array>
@@ -11,6 +12,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
+#include "wire/admin.h"
 
 namespace eddy::storage {
 class Engine;
@@ -74,6 +76,10 @@ struct AdminCall {
 std::span<const AdminCall> AdminTable();
 // Null: there is none.
 const AdminCall* FindAdminCall(std::string_view name);
+
+// The arguments as an object; empty where none are given. kInvalidArgument for one that the call
+// does not take.
+AdminAnswer AdminArgumentsOf(const wire::AdminRequest& request);
 
 // Null if there is no such call, or its handler is of another type.
 template <class Handler>

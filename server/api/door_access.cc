@@ -16,7 +16,6 @@
 #include "node/features/leaders/copy_count.h"
 #include "node/features/log/database_logs.h"
 #include "node/routing/bucket.h"
-#include "server/admin/admin_calls.h"
 #include "server/api/admin_table.h"
 #include "server/api/changes/change_hub.h"
 #include "server/api/changes/change_question.h"

@@ -15,6 +15,7 @@
 #include "ring/layout.h"
 #include "ring/leader_settings.h"
 #include "server/insight/verdict/bucket_rules.h"
+#include "server/runtime/reply_callback.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/hello.h"
@@ -25,7 +26,7 @@ namespace eddy::server {
 
 class Front {
  public:
-  using Done = std::move_only_function<void(wire::ClientReply&&)>;
+  using Done = ReplyCallback;
 
   virtual ~Front() = default;
   // `done` is called exactly once, never from inside Submit. A door whose client has left drops

@@ -10,7 +10,6 @@
 
 #include "base/random.h"
 #include "ring/token.h"
-#include "server/admin/admin_router.h"
 #include "server/api/dynamodb/tables/restored_items.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/api/native/announcement.h"
@@ -21,7 +20,6 @@
 #include "server/api/rows/row_service.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/seed.h"
-#include "server/monitor/monitor.h"
 #include "server/net/socket_address.h"
 #include "server/peers/peer_network.h"
 #include "storage/identity.h"
@@ -113,7 +111,7 @@ class Listeners::PortFront final : public Front, RowHost {
   bool HasStalledSince(MonotonicTime since) override {
     return listeners_.options_.input_age->WaitedBy({since}) >= listeners_.context_.config.deadline;
   }
-  void SyncSettings(Synced synced) override { backend_.admin->SyncSettings(std::move(synced)); }
+  void SyncSettings(Synced synced) override { backend_.sync_settings(std::move(synced)); }
   bool KeepsMetadata(std::string_view bucket) override {
     return backend_.shard->node().KeepsMetadata(bucket);
   }
@@ -127,10 +125,10 @@ class Listeners::PortFront final : public Front, RowHost {
     return backend_.shard->node().CopiesOf(now(), bucket);
   }
   void ListKeys(wire::KeyListRequest request, Listed listed) override {
-    backend_.admin->ListKeys(std::move(request), std::move(listed));
+    backend_.list_keys(std::move(request), std::move(listed));
   }
   void Admin(wire::AdminRequest request, Answered answered) override {
-    backend_.admin->Run(std::move(request), std::move(answered));
+    backend_.admin(std::move(request), std::move(answered));
   }
   void Publish(wire::Publication publication) override {
     if (IsReferral(publication)) {
@@ -151,9 +149,9 @@ class Listeners::PortFront final : public Front, RowHost {
     });
   }
   void NoteFlush(std::string_view command, std::string_view by) override {
-    backend_.monitor->events().NoteFlush(command, by);
+    backend_.note_flush(command, by);
   }
-  wire::NodeStatus Status() override { return backend_.monitor->Status(); }
+  wire::NodeStatus Status() override { return backend_.status(); }
   wire::NodeStatus StatusFor(std::string_view client_address) override {
     wire::NodeStatus status = Status();
     AnnounceMembers(
@@ -162,7 +160,7 @@ class Listeners::PortFront final : public Front, RowHost {
         [&] { return OriginOfClient(client_address, ReadLocalNetwork()); }, &status);
     return status;
   }
-  std::optional<std::string> WhyNotReady() override { return backend_.monitor->WhyNotReady(); }
+  std::optional<std::string> WhyNotReady() override { return backend_.why_not_ready(); }
   bool HasQuorum(std::string_view bucket) override {
     const auto quorum = listeners_.QuorumOf(bucket, /*counts_suspects=*/true);
     return quorum && quorum->HasQuorum();
@@ -221,10 +219,8 @@ class Listeners::PortFront final : public Front, RowHost {
     settings.moved[std::string(database)] = next->name;
     return settings;
   }
-  std::optional<insight::BucketRules> BucketRules() override {
-    return backend_.monitor->BucketRules();
-  }
-  std::string Metrics(bool with_names) override { return backend_.monitor->Metrics(with_names); }
+  std::optional<insight::BucketRules> BucketRules() override { return backend_.bucket_rules(); }
+  std::string Metrics(bool with_names) override { return backend_.metrics(with_names); }
   const ring::Layout& layout() override { return backend_.shard->node().layout(); }
   Now now() override { return listeners_.context_.clock.Read(); }
   MonotonicTime moment() override { return timed_ ? Moment() : now().monotonic; }
@@ -435,7 +431,7 @@ void Listeners::Serve(const Backend& backend) {
   backend_ = backend;
   tcp_.memory = &backend.shard->memory();
   native_.SetSelf(backend.shard->node().id());
-  native_.SetRelay(&backend.admin->relay());
+  native_.SetRelay(backend.relay);
   key_watch_.Start(backend.shard->node().id());
   const HttpHosts hosts = HostsOfHttp(context_.config);
   const bool checks_host = context_.config.check_host || !options_.exposure->beyond_machine();
@@ -447,7 +443,7 @@ void Listeners::Serve(const Backend& backend) {
       http_front_.get(),
       HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
                   .authority = options_.authority,
-                  .followers = &backend.admin->change_hub(),
+                  .followers = backend.changes,
                   .hosts = checks_host ? std::optional(hosts) : std::nullopt,
                   .hosts_of_orders = hosts,
                   .tables = backend.tables,
@@ -459,7 +455,7 @@ void Listeners::Serve(const Backend& backend) {
                   .admit_reply = [this, shard = backend.shard](ReplyMemory::Admitted admitted) {
                     shard->admission().AdmitReply(context_.monotonic(), std::move(admitted));
                   }});
-  cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
+  cache_feed_.emplace(backend.changes, &resp_clients_.tracking());
   resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
     // Several scripts in one turn are not one stall.
@@ -606,6 +602,6 @@ bool Listeners::empty() const {
 
 Front* Listeners::http_front() { return http_front_.get(); }
 
-size_t Listeners::change_subscribers() const { return backend_.admin->change_hub().followers(); }
+size_t Listeners::change_subscribers() const { return backend_.changes->followers(); }
 
 }  // namespace eddy::server

@@ -41,8 +41,6 @@
 
 namespace eddy::server {
 
-class AdminRouter;
-class Monitor;
 class PeerNetwork;
 class TableService;
 
@@ -64,9 +62,19 @@ class Listeners {
   struct Backend {
     Shard* shard = nullptr;
     PeerNetwork* peers = nullptr;
-    AdminRouter* admin = nullptr;
-    Monitor* monitor = nullptr;
     TableService* tables = nullptr;
+    ChangeHub* changes = nullptr;
+    CallRelay* relay = nullptr;
+    // As the methods of Front. Admin calls and the monitor answer them, and both are built on the
+    // listeners.
+    std::function<void(wire::AdminRequest, Front::Answered)> admin = {};
+    std::function<void(wire::KeyListRequest, Front::Listed)> list_keys = {};
+    std::function<void(Front::Synced)> sync_settings = {};
+    std::function<void(std::string_view command, std::string_view by)> note_flush = {};
+    std::function<wire::NodeStatus()> status = {};
+    std::function<std::optional<std::string>()> why_not_ready = {};
+    std::function<std::optional<insight::BucketRules>()> bucket_rules = {};
+    std::function<std::string(bool with_names)> metrics = {};
   };
 
   Listeners(const ProcessContext& context, Options options);

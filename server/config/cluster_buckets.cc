@@ -327,6 +327,18 @@ Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& confi
   return changes;
 }
 
+size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region,
+                  const node::BucketProperties& bucket) {
+  if (!region.holds_data()) return 0;
+  if (bucket.regions.empty()) {
+    return bucket.one_order() && &region != &layout.first_region() ? 0 : bucket.n;
+  }
+  const auto share = std::ranges::find_if(
+      bucket.regions, [&](const auto& each) { return each.Names(region.name()); });
+  if (share == bucket.regions.end()) return 0;
+  return share->n != 0 ? share->n : bucket.n;
+}
+
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
                                     node::BucketProperties bucket) {
   if (!table.CountsBefore(layout.version())) return bucket;

@@ -66,6 +66,9 @@ const node::BucketProperties& FormerPropertiesOf(const node::BucketTable& before
 std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
                                   const node::BucketTable& before, const node::BucketTable& after);
 
+// How many replicas the bucket asks of the region; 0: it is not stored there.
+size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region,
+                  const node::BucketProperties& bucket);
 // The properties in this live layout, where n and regions may still be the former ones.
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
                                     node::BucketProperties bucket);

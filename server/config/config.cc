@@ -4,6 +4,7 @@
 #include <bit>
 #include <cctype>
 #include <charconv>
+#include <sstream>
 #include <utility>
 
 #include <fmt/core.h>
@@ -545,5 +546,14 @@ MemoryNeeds NeedsOf(const Config& config) {
 }
 
 std::optional<uint64_t> BytesFromText(std::string_view text) { return ParseTypedSize(text); }
+
+std::vector<std::string> SplitNames(std::string_view text) {
+  std::string spaced(text);
+  std::ranges::replace(spaced, ',', ' ');
+  std::istringstream words(spaced);
+  std::vector<std::string> names;
+  for (std::string word; words >> word;) names.push_back(word);
+  return names;
+}
 
 }  // namespace eddy::server

@@ -187,4 +187,7 @@ MemoryNeeds NeedsOf(const Config& config);
 // As ParseTypedSize (base/text/size_text.h).
 std::optional<uint64_t> BytesFromText(std::string_view text);
 
+// A value that lists names, separated by commas and spaces.
+std::vector<std::string> SplitNames(std::string_view text);
+
 }  // namespace eddy::server

@@ -13,7 +13,6 @@
 #include "base/time.h"
 #include "model/types/structures/number.h"
 #include "node/cluster/settings.h"
-#include "server/api/redis/lua/lua.h"
 
 namespace eddy::server {
 
@@ -44,8 +43,7 @@ class ScriptTimeLimit {
   }
 
   Milliseconds total() const { return total_; }
-  // Only commands are slower than in Redis, so by default an endless loop of plain Lua ends early.
-  Milliseconds without_calls() const { return kLuaTimeMax + std::max(total_, kDefault) - kDefault; }
+  Milliseconds beyond_default() const { return std::max(total_, kDefault) - kDefault; }
 
   void NoteTimeout(MonotonicTime now) {
     ++timeouts_;

@@ -16,7 +16,7 @@ AdmissionStage::AdmissionStage(const Options& options, const storage::RecordSize
 
 // --- Requests of this node's clients
 
-void AdmissionStage::Submit(MonotonicTime now, wire::ClientRequest&& request, Front::Done&& done,
+void AdmissionStage::Submit(MonotonicTime now, wire::ClientRequest&& request, ReplyCallback&& done,
                             Door door, bool has_log) {
   const auto limit = node::TimeLimit::Of(now, request.deadline, deadline_);
   const uint64_t order = has_log ? request.connection : 0;

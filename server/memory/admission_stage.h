@@ -69,7 +69,7 @@ class AdmissionStage {
   AdmissionStage(const Options& options, const storage::RecordSizes* sizes, Host* host);
 
   // `has_log`: the request's database has a replicated log.
-  void Submit(MonotonicTime now, wire::ClientRequest&& request, Front::Done&& done, Door door,
+  void Submit(MonotonicTime now, wire::ClientRequest&& request, ReplyCallback&& done, Door door,
               bool has_log);
   // True: the caller gives it to the node now, with read_bytes_max(). False: it has been taken.
   [[nodiscard]] bool AdmitForwarded(MonotonicTime now, NodeId from, wire::ForwardRequest* message,

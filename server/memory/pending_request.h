@@ -9,9 +9,9 @@
 #include "base/ids.h"
 #include "node/features/commands/write_size.h"
 #include "node/time_limit.h"
-#include "server/api/front.h"
 #include "server/memory/write_cost.h"
 #include "server/metrics/slow_operations.h"
+#include "server/runtime/reply_callback.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 
@@ -40,7 +40,7 @@ struct PendingRequest {
   size_t WaitingBytes() const { return kOverheadBytes + node::ValueBytesOf(request); }
 
   wire::ClientRequest request;
-  Front::Done done;
+  ReplyCallback done;
   node::TimeLimit limit;
   Door door = Door::kNative;
   uint64_t order = 0;  // not 0: requests with the same number begin in the order of their arrival

@@ -8,8 +8,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "node/node.h"
-#include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/verdict/health.h"
 
@@ -146,14 +144,6 @@ std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* lay
 
 insight::BucketRules BucketRulesIn(const ring::Layout& layout, const node::BucketTable& table) {
   return WithBucketClasses({.layouts = {layout}}, table, BucketNaming::kShown, nullptr);
-}
-
-AdminAnswer ShowBucketRules(const ProcessSubject& process,
-                            const nlohmann::ordered_json& arguments) {
-  const auto rules = BucketRulesOf(process.cluster.layouts(), process.node.layout().version(),
-                                   process.buckets, BucketNamingOf(arguments), &process.node);
-  if (rules) return insight::ToJson(*rules);
-  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
 }
 
 }  // namespace eddy::server

@@ -7,9 +7,9 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "node/node.h"
 #include "node/routing/bucket.h"
 #include "ring/layout_history.h"
-#include "server/admin/admin_process.h"
 #include "server/insight/verdict/bucket_rules.h"
 
 namespace eddy::server {
@@ -27,7 +27,5 @@ std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* lay
 
 // The rules if this layout were the only live one, for plans.
 insight::BucketRules BucketRulesIn(const ring::Layout& layout, const node::BucketTable& table);
-
-AdminAnswer ShowBucketRules(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 }  // namespace eddy::server

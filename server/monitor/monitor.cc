@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "ring/machine.h"
-#include "server/admin/admin_calls.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/version.h"
+#include "server/insight/verdict/health.h"
 #include "server/memory/allocator.h"
 #include "server/metrics/process_figures.h"
 #include "server/monitor/bucket_rules.h"
@@ -69,7 +69,8 @@ void AddMembersToStatus(const MonitoredParts& parts, wire::NodeStatus* status) {
   }
   for (uint32_t i = 0; i < read.partition_count(); ++i) {
     const ring::PartitionId partition{i};
-    for (const ring::MemberIndex owner : read.PreferenceList(partition, kShownReplicas)) {
+    for (const ring::MemberIndex owner :
+         read.PreferenceList(partition, insight::kReplicasDefault)) {
       status->owners.push_back(places.at(read.member(owner).id));
     }
     if (read.member(read.OwnerOf(partition)).id == node.id()) ++status->partitions_owned;

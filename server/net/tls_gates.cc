@@ -9,7 +9,6 @@
 
 #include <fmt/core.h>
 
-#include "server/api/http/http_hosts.h"
 #include "server/config/cores.h"
 #include "server/runtime/detached_call.h"
 #include "wire/codec.h"

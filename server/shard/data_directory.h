@@ -10,7 +10,6 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "server/admin/backup_keeper.h"
 #include "server/config/file_plan.h"
 #include "server/config/memory_plan.h"
 #include "server/runtime/process_context.h"
@@ -24,6 +23,9 @@ namespace eddy::server {
 
 class DataDirectory {
  public:
+  // Makes a checkpoint in a directory that does not exist; see RocksEngine::Checkpoint.
+  using MakeCheckpoint = std::function<Status(const std::string& directory, uint32_t tool_format)>;
+
   struct Claimed {
     storage::Identity identity;
     unsigned partition_bits = 0;  // of the stored layout, or else of the configuration
@@ -47,7 +49,7 @@ class DataDirectory {
 
   storage::Engine* engine() const { return engine_.get(); }
   // Null for the engine in memory.
-  const BackupKeeper::Make& checkpoint() const { return checkpoint_; }
+  const MakeCheckpoint& checkpoint() const { return checkpoint_; }
   storage::Compactor* compactor() const { return compactor_; }
   // Whether Open has rewritten corrupt files at the request of the last process.
   bool was_salvaged() const { return was_salvaged_; }
@@ -59,7 +61,7 @@ class DataDirectory {
  private:
   const ProcessContext context_;
   std::unique_ptr<storage::Engine> engine_;
-  BackupKeeper::Make checkpoint_;
+  MakeCheckpoint checkpoint_;
   storage::Compactor* compactor_ = nullptr;
   std::function<void(size_t)> shrink_cache_ = [](size_t /*bytes*/) {};
   std::function<bool()> needs_reopening_ = [] { return false; };

@@ -305,7 +305,7 @@ void Shard::ShrinkCaches(size_t bytes) {
 void Shard::Evict() {
   SubmitEvictions(
       &node_,
-      [this](wire::ClientRequest&& request, Front::Done done) {
+      [this](wire::ClientRequest&& request, ReplyCallback done) {
         node_.Submit(host_.now(), NewBareTicket(std::move(done)), std::move(request));
         LookAtBegun();
       },
@@ -444,7 +444,7 @@ std::optional<Error> Shard::RefuseIfLate(Duration deadline) {
                "not done: this node stalled for longer than the request could wait; try again"};
 }
 
-void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
+void Shard::Submit(wire::ClientRequest&& request, ReplyCallback done, Door door) {
   const bool patient = request.deadline == Duration::zero();
   const Duration waited = host_.InputWaited();
   if (std::optional<Error> error = RefuseIfLate(request.deadline)) {
@@ -495,7 +495,7 @@ Error Shard::NoteNoMemory() {
           "memory_limit or wait for a disk; try again, with less at once"};
 }
 
-void Shard::Refuse(const wire::ClientRequest& request, Front::Done done, Door door,
+void Shard::Refuse(const wire::ClientRequest& request, ReplyCallback done, Door door,
                    MonotonicTime since, Error error) {
   refused_.push_back({request.id,
                       {.done = std::move(done),
@@ -545,13 +545,13 @@ void Shard::TraceBegun(uint32_t ticket, const wire::ClientRequest& request) {
                  request.bucket, request.key);
 }
 
-uint64_t Shard::NewBareTicket(Front::Done done) {
+uint64_t Shard::NewBareTicket(ReplyCallback done) {
   const uint64_t ticket = kBlockedTickets + blocked_count_++;
   blocked_.emplace(ticket, std::move(done));
   return ticket;
 }
 
-uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Done done) {
+uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, ReplyCallback done) {
   AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
   if (Status access = buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys); !access) {
     Refuse(request, std::move(done), Door::kRedis, clock(), std::move(access.error()));

@@ -29,7 +29,6 @@
 #include "node/effects.h"
 #include "node/node.h"
 #include "node/routing/read_choice.h"
-#include "server/api/front.h"
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
 #include "server/memory/admission_stage.h"
@@ -42,6 +41,7 @@
 #include "server/metrics/slow_operations.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/log_sink.h"
+#include "server/runtime/reply_callback.h"
 #include "server/store/store_runner.h"
 #include "storage/engine.h"
 #include "storage/features/change_log.h"
@@ -95,8 +95,8 @@ class Shard final : AdmissionStage::Host {
         unsigned partition_bits, Random random);
 
   // As Front has it.
-  void Submit(wire::ClientRequest&& request, Front::Done done, Door door = Door::kNative);
-  uint64_t Block(wire::ClientRequest request, Duration wait_max, Front::Done done);
+  void Submit(wire::ClientRequest&& request, ReplyCallback done, Door door = Door::kNative);
+  uint64_t Block(wire::ClientRequest request, Duration wait_max, ReplyCallback done);
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
   // `deadline`: the request's own; zero: the default.
   std::optional<Error> RefuseIfLate(Duration deadline = {});
@@ -174,7 +174,7 @@ class Shard final : AdmissionStage::Host {
  private:
   // Requests at the node, by ticket.
   struct Ticket {
-    Front::Done done;
+    ReplyCallback done;
     Operation operation{};
     bool traced = false;
     MonotonicTime since;
@@ -205,8 +205,8 @@ class Shard final : AdmissionStage::Host {
   void DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes);
   void RefuseVerbsWithoutRoom();
   void AnswerRefused();
-  void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
-              Error error);
+  void Refuse(const wire::ClientRequest& request, ReplyCallback done, Door door,
+              MonotonicTime since, Error error);
   void BeginGroups();
   // They would take the elements that a restore writes.
   void UnblockLockedClients();
@@ -223,7 +223,7 @@ class Shard final : AdmissionStage::Host {
   void WatchParcels(MonotonicTime now);
   void Evict();
   // For a request that is not admitted, timed or sampled.
-  uint64_t NewBareTicket(Front::Done done);
+  uint64_t NewBareTicket(ReplyCallback done);
   void ChooseReads();
   void ShowCrowded(const node::Crowded& crowded);
   void TraceBegun(uint32_t ticket, const wire::ClientRequest& request);
@@ -257,7 +257,7 @@ class Shard final : AdmissionStage::Host {
   std::vector<Ticket> tickets_;
   // Those that wait for a key, and evictions: beyond all other tickets, and each used once.
   static constexpr uint64_t kBlockedTickets = uint64_t{1} << 32;
-  std::unordered_map<uint64_t, Front::Done> blocked_;
+  std::unordered_map<uint64_t, ReplyCallback> blocked_;
   uint64_t blocked_count_ = 0;
   struct AwaitedKeys {
     std::string bucket;

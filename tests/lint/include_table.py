@@ -8,6 +8,7 @@ from dataclasses import dataclass
 PAGE = "docs/internals/architecture.md"
 HEADING = ["part", "holds", "may include", "from outside", "pure"]
 EVERYTHING = "everything"
+SERVER_ORDER = re.compile(r"A folder of `server/` includes only those before it:([^.]*)")
 
 
 @dataclass
@@ -23,7 +24,11 @@ class Part:
 
 class IncludeTable:
     def __init__(self, root):
-        self.parts = dict(read_parts((root / PAGE).read_text(encoding="utf-8")))
+        page = (root / PAGE).read_text(encoding="utf-8")
+        self.parts = dict(read_parts(page))
+        order = SERVER_ORDER.search(page)
+        # Lowest first. A folder stands for its subfolders too, and "server/" for the files that lie in no folder.
+        self.server_order = ["server/" + name for name in re.findall(r"`([^`]+)`", order[1] if order else "")] + ["server/"]
 
     def part_of(self, path):
         fitting = [prefix for prefix in self.parts if path.startswith(prefix)]

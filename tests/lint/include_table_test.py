@@ -27,7 +27,27 @@ def findings(root):
             problem = ours(root, table, part, name) if quoted else outside(part, name)
             if problem:
                 yield source.at(line, problem)
+        yield from server_order(table, source)
     yield from links(root, table)
+
+
+def server_folder(path):
+    folder = re.match(r"server/([^/]+/)?", path)
+    return folder[0] if folder else None
+
+
+def server_order(table, source):
+    """With one order for all folders, no cycle of any length can form among them."""
+    own = server_folder(source.path)
+    if own is None:
+        return
+    if own not in table.server_order:
+        yield f"{source.path}: {own} has no place in the order of folders in {PAGE}"
+        return
+    later = table.server_order[table.server_order.index(own) + 1:]
+    for line, quoted, name in source.includes():
+        if quoted and server_folder(name) in later:
+            yield source.at(line, f"{own} may not include {server_folder(name)}, which comes after it ({PAGE})")
 
 
 def ours(root, table, part, name):

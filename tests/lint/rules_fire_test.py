@@ -88,6 +88,24 @@ class Rules(unittest.TestCase):
                 reached += [table.parts[name] for name in part.may_include if table.parts[name] not in reached]
             self.assertNotIn(feature, reached, f"{page} lets node/{folder}/ include a feature")
 
+    def test_an_include_against_the_order_of_the_server(self):
+        page = (ARCHITECTURE.replace("| `tests/` |", "| `server/` | the daemon | | | |\n| `tests/` |")
+                + "\nA folder of `server/` includes only those before it: `low/` `middle/`\n`high/`. Then `other/`.\n")
+        headers = {f"server/{folder}a.h": HEADER for folder in ("low/", "middle/", "high/", "high/inner/", "")}
+
+        def findings(folder, included):
+            including = {f"server/{folder}b.h": HEADER + f'#include "server/{included}a.h"\n'}
+            return self.findings(include_table_test, {"docs/internals/architecture.md": page, **headers, **including})
+        for folder, included in (("high/", "low/"), ("low/", "low/"), ("high/", "high/inner/"), ("", "high/inner/")):
+            self.assertEqual(findings(folder, included), [])
+        for folder, included, message in (("low/", "middle/", "server/low/ may not include server/middle/,"),
+                                          ("low/inner/", "high/inner/", "server/low/ may not include server/high/,"),
+                                          ("high/", "", "server/high/ may not include server/,"),
+                                          ("other/", "low/", "server/other/ has no place")):
+            found = findings(folder, included)
+            self.assertEqual(len(found), 1, found)
+            self.assertIn(message, found[0])
+
     def test_a_folder_with_too_many_files(self):
         def findings(folder, files):
             return self.findings(source_rules_test, {f"{folder}/{number}.txt": "" for number in range(files)})

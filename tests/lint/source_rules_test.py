@@ -118,7 +118,7 @@ def coroutines(source):
 
 
 def memory_plan(source):
-    if not source.path.startswith("server/") or source.path.startswith("server/config/"):
+    if not source.path.startswith("server/") or source.path.startswith(("server/config/", "server/command_line.cc")):
         return
     for number, code in enumerate(source.code_lines, 1):
         if DIVIDES_MEMORY.search(code):

@@ -11,7 +11,6 @@
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "ring/machine.h"
-#include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/verdict/region_risks.h"
 #include "server/monitor/bucket_rules.h"

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/config/cluster_buckets.h"
+
 namespace eddy::server {
 
 namespace {
@@ -50,18 +52,6 @@ std::vector<NodeId> Without(const std::vector<NodeId>& list, const std::vector<N
 }
 
 }  // namespace
-
-size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region,
-                  const node::BucketProperties& bucket) {
-  if (!region.holds_data()) return 0;
-  if (bucket.regions.empty()) {
-    return bucket.one_order() && &region != &layout.first_region() ? 0 : bucket.n;
-  }
-  const auto share = std::ranges::find_if(
-      bucket.regions, [&](const auto& each) { return each.Names(region.name()); });
-  if (share == bucket.regions.end()) return 0;
-  return share->n != 0 ? share->n : bucket.n;
-}
 
 nlohmann::ordered_json MovesOf(const ring::Layout& before, const node::BucketProperties& was,
                                const ring::Layout& after, const node::BucketProperties& is,

@@ -11,10 +11,6 @@
 
 namespace eddy::server {
 
-// How many replicas the bucket asks of the region; 0: it is not stored there.
-size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region,
-                  const node::BucketProperties& bucket);
-
 // Replicas to be copied from one layout, in which keys have n_before of them, to the next, by who
 // gives and who gets: for each partition, those that gain it get it from those that lose it and are
 // there still, or from its first owner that is. `only`: the partition of a colocated database.

@@ -14,7 +14,6 @@
 #include "base/ordered_bucket.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
-#include "server/admin/changes/replica_moves.h"
 #include "server/admin/settings/admin_settings.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"

@@ -71,13 +71,4 @@ bool HttpHosts::Knows(std::string_view host) const {
          hosts_file_->Has(name);
 }
 
-std::vector<std::string> SplitNames(std::string_view text) {
-  std::string spaced(text);
-  std::ranges::replace(spaced, ',', ' ');
-  std::istringstream words(spaced);
-  std::vector<std::string> names;
-  for (std::string word; words >> word;) names.push_back(word);
-  return names;
-}
-
 }  // namespace eddy::server

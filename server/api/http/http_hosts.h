@@ -27,7 +27,4 @@ class HttpHosts {
   std::shared_ptr<HostsFile> hosts_file_;  // shared by copies
 };
 
-// A value that lists names, separated by commas and spaces.
-std::vector<std::string> SplitNames(std::string_view text);
-
 }  // namespace eddy::server

@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/cluster_answers.h"
 #include "wire/admin_arguments.h"
 #include "wire/codec.h"
 #include "wire/frame.h"

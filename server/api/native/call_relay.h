@@ -19,6 +19,9 @@
 
 namespace eddy::server {
 
+// By which a node asks another one for its wire::NodeStatus: the answer's `data` is a frame.
+inline constexpr std::string_view kStatusQuestion = "status";
+
 class CallRelay {
  public:
   static constexpr size_t kCallsMax = 4096;  // further ones get kBusy

@@ -1,6 +1,6 @@
-// Runs eddyd's admission stage in a simulated process, as server/shard/shard.h does, and checks how long
-// its requests take. So that every queue is used, the budgets are tiny, a quarter of the keys of a
-// replicated log count as large, and writes and large requests are held now and then.
+// Runs eddyd's admission stage in a simulated process, as server/shard/shard.h does, and checks how
+// long its requests take. So that every queue is used, the budgets are tiny, a quarter of the keys
+// of a replicated log count as large, and writes and large requests are held now and then.
 #pragma once
 
 #include <cstdint>

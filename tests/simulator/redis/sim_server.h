@@ -1,6 +1,6 @@
 // The Redis port and the change feed of one simulated process. It runs eddyd's own sessions, script
-// runner and change hub, and replaces only what server/shard/shard.h and server/net/ do around them:
-// tickets and sockets. If the plan says so, requests pass the admission stage.
+// runner and change hub, and replaces only what server/shard/shard.h and server/net/ do around
+// them: tickets and sockets. If the plan says so, requests pass the admission stage.
 #pragma once
 
 #include <cstdint>

@@ -433,7 +433,8 @@ class ProgramRun final : LuaHost {
   void SetTimeLimits(LuaScript* script) {
     const ScriptTimeLimit& limit = host_.clients->script_time();
     script->time = {limit.total(), scripts_took_};
-    script->time_without_calls = {limit.without_calls(),
+    // Only commands are slower than in Redis, so by default a loop of plain Lua ends early.
+    script->time_without_calls = {kLuaTimeMax + limit.beyond_default(),
                                   calls_.empty() ? scripts_took_ : Duration()};
     // Each of them may be too short for the interpreter to notice.
     if (scripts_took_ < reviewed_after_ + LuaInterpreter::kBusyPeriod) return;

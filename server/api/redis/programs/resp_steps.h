@@ -7,8 +7,8 @@
 //     way.Finish([](RespWriter* writer) { writer->Simple("OK"); });
 //   }
 //
-// The coroutine is Detached (server/runtime/task.h), so that a connection that closes does not leave the
-// command half done. It is cancelled when the node stops and drops its requests.
+// The coroutine is Detached (server/runtime/task.h), so that a connection that closes does not
+// leave the command half done. It is cancelled when the node stops and drops its requests.
 #pragma once
 
 #include <functional>
