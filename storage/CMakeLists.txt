@@ -6,13 +6,14 @@ eddy_library(eddy_storage
           features/voted/chunk_log.cc
           features/chunk_summaries.cc features/undo/rewound_engine.cc
           features/undo/history_clock.cc features/undo/undo_page.cc features/undo/undo_state.cc features/undo/delete_counts.cc
-          features/undo/undo_log.cc features/undo/undo_policy.cc store_undo.cc
+          features/undo/undo_log.cc features/undo/undo_policy.cc
           records/record_sizes.cc records/record_sketch.cc features/log/clearings.cc features/log/log_outcomes.cc features/log/log_row.cc
           census/live_tokens.cc trees/tree_journal.cc
           trees/invertible_filter.cc trees/tree_filters.cc
           features/outbox_rows.cc features/resend_rows.cc
           features/voted/outcomes.cc records/record_patch.cc store.cc
-          store_writes.cc store_commit.cc pending_results.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
+          bad_rows.cc buffered_rows.cc cached_records.cc write_observers.cc trees/tree_verbs.cc
+          store_writes.cc pending_results.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
           features/voted/voted.cc
           census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc
           census/partition_counts.cc records/lifetime.cc census/token_schedule.cc

@@ -14,7 +14,8 @@
 // even if the others say that we wrote some of it. So a partition that was dropped and acquired
 // again, and a row that somebody removed by hand, need nobody to notice.
 //
-// store.cc reads, store_writes.cc stages writes, and store_commit.cc gives them to the engine.
+// The store executes the verbs, and its members own the state: BufferedRows has the rows and writes
+// them, PendingResults holds results back, and OwnDots knows the counters of the history rule.
 #pragma once
 
 #include <array>
@@ -31,27 +32,28 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/record/record.h"
+#include "storage/bad_rows.h"
+#include "storage/buffered_rows.h"
 #include "storage/census/census.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/features/change_log.h"
 #include "storage/features/chunk_summaries.h"
-#include "storage/features/event_marks.h"
-#include "storage/features/log/last_log_row.h"
 #include "storage/features/undo/undo_log.h"
 #include "storage/fetch.h"
 #include "storage/hints/hint_ledger.h"
 #include "storage/identity.h"
+#include "storage/own_dots.h"
 #include "storage/pending_results.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
 #include "storage/records/record_cache.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_sizes.h"
-#include "storage/staged_writes.h"
 #include "storage/trees/tree_journal.h"
 #include "storage/trees/tree_keeper.h"
 #include "storage/verb.h"
+#include "storage/write_observers.h"
 
 namespace eddy::storage {
 
@@ -64,20 +66,16 @@ class Store {
   Store(Engine* engine, const Lease& lease, TreeKeeper* trees = nullptr, size_t cache_bytes = 0,
         HintLedger hints = HintLedger(), const std::vector<TokenRange>& damaged = {},
         ChangeLog* changes = nullptr)
-      : engine_(engine),
+      : rows_(engine, cache_bytes, std::move(hints), damaged),
         trees_(trees),
-        changes_(changes),
-        cache_(cache_bytes),
-        hints_(std::move(hints)),
-        damage_(damaged),
         census_(trees == nullptr ? 0 : trees->options().partition_bits,
                 trees == nullptr ? kScanChangesMax : trees->options().changed_max),
-        actor_(lease.actor),
-        minted_(lease.begin) {}
+        observers_(changes),
+        dots_(lease) {}
 
   // The next verbs, of which the first kExpectedMax count: what they look at comes from memory for
   // all of them at once, instead of one after the other.
-  static constexpr size_t kExpectedMax = 32;
+  static constexpr size_t kExpectedMax = BufferedRows::kExpectedMax;
   void Expect(std::span<const StoreVerb> verbs) const;
 
   // Executes one verb and appends its immediate result, if it has one. Where a row is not in memory
@@ -132,59 +130,35 @@ class Store {
   }
 
   // Writes logged batches through `journal`, which must outlive the store.
-  void JournalTreesIn(TreeJournal* journal) { journal_ = journal; }
+  void JournalTreesIn(TreeJournal* journal) { rows_.JournalTreesIn(journal); }
   // The settings of buckets have just changed. `former`: how the trees were named until now; null
   // if that is the same. Requires trees.
   void FollowBuckets(TreeKeeper::Naming former);
 
   // Keeps `sizes` current from now on, which must outlive the store.
-  void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
+  void ReportSizesTo(RecordSizes* sizes) { rows_.cached().ReportSizesTo(sizes); }
   // Calls `observer` with each row of a table that is about to change, by a client's write or
   // by a repair. It must not call the store.
-  using RowObserver = std::function<void(std::string_view key, std::string_view record)>;
-  void ReportTableRowsTo(RowObserver observer) { table_rows_ = std::move(observer); }
+  using RowObserver = WriteObservers::RowObserver;
+  void ReportTableRowsTo(RowObserver observer) {
+    observers_.ReportTableRowsTo(std::move(observer));
+  }
   // Likewise with each row that has events (storage/features/event_marks.h), or with null when it
   // has no more. `is_leader`: this node has made the change.
-  using EventObserver =
-      std::function<void(std::string_view key, const WaitingEvents* events, bool is_leader)>;
-  void ReportEventsTo(EventObserver observer) { events_ = std::move(observer); }
+  using EventObserver = WriteObservers::EventObserver;
+  void ReportEventsTo(EventObserver observer) { observers_.ReportEventsTo(std::move(observer)); }
 
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return pending_.size(); }
   // Something waits for Commit.
-  bool staged() const {
-    return !turn_.empty() || pending_.has_staged() ||
-           (journal_ != nullptr && journal_->wants_write());
-  }
-  void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
-  const RecordCache& cache() const { return cache_; }
-  const HintLedger& hints() const { return hints_; }
+  bool staged() const { return pending_.has_staged() || rows_.wants_write(); }
+  void ShrinkCache(size_t bytes) { rows_.cached().cache().Shrink(bytes); }
+  const RecordCache& cache() const { return rows_.cached().cache(); }
+  const HintLedger& hints() const { return rows_.hints(); }
   const Census& census() const { return census_; }
-  UndoLog& undo() { return undo_; }
+  UndoLog& undo() { return rows_.undo(); }
 
  private:
-  // Where a verb's record lies.
-  struct Place {
-    Space space = Space::kData;
-    std::string_view key;
-  };
-  // A stored record, as bytes, which stay where they are until something is staged or written.
-  // Empty where there is none.
-  struct Stored {
-    std::string_view record;
-    uint64_t remembered_since = 0;  // the least of our counters with no gap between it and now
-    // Set: `record` is an outline, without values, and this the digest of the record itself.
-    std::optional<Digest> outlined = {};
-    size_t outlined_bytes = 0;  // of the record itself
-  };
-  // A hint of the batches that are being written, for the ledger.
-  struct HintChange {
-    NodeId owner;
-    Logging logging;
-    HintLedger::Row before;
-    HintLedger::Row after;
-  };
-
   // A verb that is being executed.
   struct Call {
     StoreVerb* verb;
@@ -198,8 +172,8 @@ class Store {
   // What a write finds in its place, and what it is going to put there.
   struct Found {
     std::string hint_key;
-    Place place;
-    Stored stored;
+    RowPlace place;
+    LoadedRecord stored;
     std::string row;  // of which `stored` may be a part
     std::optional<FoundDamage> damage;
     size_t bad_hint_bytes = 0;  // of a row that cannot be read
@@ -231,10 +205,6 @@ class Store {
   Step FindPlace(const Call& call, Found* found);
   Step PrepareWrite(const Call& call, Found* found);
   void StageWrite(const Call& call, Found* found);
-  // Makes a note of the `record` that the verb has made of `stored`, or refuses it, if the owner's
-  // hints are full. `offered`: the digest of the verb's own record, if that is needed to decide.
-  Status LimitHint(const StoreVerb& verb, std::string_view stored, std::optional<Digest> offered,
-                   std::string* record);
   // The record that it finds stays valid while other rows are loaded.
   Step FindPlaceInBatch(const Call& call, Found* found);
   // So that the next try of its batch does not search the engine for the record again.
@@ -242,108 +212,29 @@ class Store {
   static Step RefuseWrite(const Call& call, const Found& found, const Error& error,
                           ActorId twin_of = {});
   // False: it has to be fetched first.
-  Result<bool> LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch, Found* found);
+  Result<bool> LoadToWrite(const StoreVerb& verb, const RowPlace& place, Fetch* fetch,
+                           Found* found);
 
-  // Of a record as it is stored; 0: there is none.
-  static size_t RowBytes(std::string_view key, std::string_view record) {
-    return record.empty() ? 0 : key.size() + record.size() + kRecordSealBytes;
-  }
-  // As hash trees know it; nullopt: there is no record.
-  static std::optional<Digest> DigestOf(std::string_view record);
   // `*hint_key`: holds the key of a hint.
-  static Place PlaceOf(const StoreVerb& verb, std::string* hint_key);
-  // The stored record as this turn's earlier verbs left it; nullopt when it has to be fetched
-  // first. Null `fetch`: reads the disk here and now. `*row`: holds what comes from the engine.
-  // `verb`: of a record that it only replaces it gets the outline where that is at hand; null:
-  // reads all of it.
-  Result<std::optional<Stored>> Load(const Place& place, Fetch* fetch, std::string* row,
-                                     const StoreVerb* verb = nullptr);
-  // What a read would show of the key at once; nullopt: it would wait or fail. `row`: as for Load.
+  static RowPlace PlaceOf(const StoreVerb& verb, std::string* hint_key);
+  // What a read would show of the key at once; nullopt: it would wait or fail. `*row`: holds what
+  // comes from the engine.
   std::optional<std::string_view> AtHand(std::string_view key, std::string* row);
-  // Whether the verb reads what this turn has staged and the engine may refuse yet.
-  bool ReadsStaged(const StoreVerb& verb) const;
-  // Joins the hints of the owners into the record; false when one has to be fetched first.
-  Result<bool> JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* record);
-  // `bytes_before`: of the row as it was, where it is a hint's. `patch`: as in Applied.
-  void StageRecord(const Place& place, std::string record, uint64_t remembered_since,
-                   Logging logging, size_t bytes_before, bool background = false,
-                   std::optional<WallTime> died_at = {}, std::string_view patch = {},
-                   std::optional<Digest> digest = {});
   // Tells the census of a write to Space::kData. Returns the time of death to store with it.
-  std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
+  std::optional<WallTime> CountWrite(const StoreVerb& verb, const LoadedRecord& before,
                                      std::string_view after);
-  // Before a row changes while the undo log is active. The first returns as UndoLog::NoteChange.
-  bool SaveRecord(const StoreVerb& verb, const Found& found);
-  void SaveMetaRow(const std::string& key);
-  // Before a row of a table changes to `record`.
-  void StageMark(const StoreVerb& verb, const Found& found, std::string_view record);
-  void StageMeta(std::string key, std::optional<std::string> value);
-  // What ends the damage of a row that nobody else holds: it goes, unless it reads well after all.
-  void DropIfBad(const std::string& key);
-  // A row of Space::kData is bad. nullopt: nobody else has what it had, so there is nothing to do.
-  std::optional<FoundDamage> NoteBad(std::string_view key);
-  // What CheckVerb does, false when the row has to be fetched first (see Load). `*sound`: the
-  // digest of the record where it is sound.
-  bool LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest>* sound,
-                 std::optional<FoundDamage>* damage);
-  // Why this replica does not answer; nullopt: it does.
-  std::optional<Error> Refuses(const StoreVerb& verb) const;
-  // As Expect, of what this turn writes from there on.
-  void ExpectWrites(size_t first) const;
-  void StageSummaries();
-  Status WriteTurn();
-  Status WriteLogged();
-  // Caches and seals the record, and makes the write a patch if it can be one.
-  void FinishWrite(StagedWrite* staged);
-  // How many more patches the engine's row can take after this one; nullopt: it cannot take this.
-  std::optional<uint8_t> PatchesLeftAfter(const StagedWrite& staged);
-  void CacheWrite(const StagedWrite& staged, uint8_t patches_left);
-  // Of a record that is too large for the cache it keeps the outline.
-  void Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
-             uint8_t patches_left = 0, std::optional<Digest> known_digest = {});
-  void Book(Logging logging);
+  BadRows bad_rows() { return {&rows_, trees_, &census_}; }
 
-  // The records that this turn writes, which a scan does not see yet.
-  TreeKeeper::Changes StagedChanges() const;
-  // The reply to a step of a build (BuildVerb).
-  std::string SpansToMove(uint32_t partition) const;
-
-  Engine* const engine_;
+  // Held by value, so that a read or a write follows no pointer to reach them.
+  BufferedRows rows_;
   TreeKeeper* const trees_;
-  TreeJournal* journal_ = nullptr;
-  ChangeLog* const changes_;
-  // Of Space::kData, as of the last commit.
-  RecordCache cache_;
-  LastLogRow last_row_;
-  // Of Space::kHints, likewise.
-  HintLedger hints_;
-  Damage damage_;
   Census census_;
-  UndoLog undo_;
+  WriteObservers observers_;
+  PendingResults pending_;
+  OwnDots dots_;
+
   std::optional<Error> refuse_new_values_;
   bool spares_caches_ = false;
-  RecordSizes* sizes_ = nullptr;  // null: nobody asks
-  RowObserver table_rows_;        // likewise
-  EventObserver events_;          // likewise
-
-  // The turn under way: what it writes, and the verbs that wait for that or for a sync.
-  StagedWrites turn_;
-  PendingResults pending_;
-
-  // Whose dots are ours; none: it has a twin, and the next row of the actor's names another one.
-  ActorId actor_;
-  // No dot of ours that was executed here, in this life or an earlier one, has a greater counter.
-  uint64_t minted_;
-  // A write that failed was forgotten, so nothing minted up to here may be extended; puts that were
-  // made before their maker heard of it say otherwise.
-  uint64_t forgotten_ = 0;
-
-  // Something was written that is not in the log, so a sync does not cover every stored record.
-  bool wrote_unlogged_ = false;
-
-  WriteBatch logged_batch_;  // scratch
-  WriteBatch unlogged_batch_;
-  std::vector<HintChange> hint_changes_;
 };
 
 }  // namespace eddy::storage

@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/ordered_bucket.h"
 #include "model/types/chunks/chunked_fields.h"
@@ -86,18 +87,60 @@ bool TakeRecordsFromLogRow(std::string_view row, const LastLogRow& last,
   return repeats;
 }
 
+// Makes a note of the `record` that the verb has made of `stored`, or refuses it, if the owner's
+// hints are full. `offered`: the digest of the verb's own record, if that is needed to decide.
+Status LimitHint(const StoreVerb& verb, std::string_view stored, std::optional<Digest> offered,
+                 std::string* record, HintLedger* hints) {
+  const NodeId owner = *verb.hint_owner;
+  const bool is_replica = verb.hint_overflow != HintOverflow::kRefuse;
+  const bool has_note = IsHintNote(stored);
+  // A note stays one, because the verb may bring only a part of what it stands for.
+  if (!(has_note && is_replica)) {
+    if (record->size() <= (has_note ? 0 : stored.size()) || hints->HasRoomForValue(owner))
+      return {};
+    const bool may_note =
+        verb.hint_overflow == HintOverflow::kNote || (offered && RecordDigest(*record) == *offered);
+    if (!may_note || !hints->HasRoomForNote(owner)) {
+      hints->CountRefusal(owner, /*is_dropped=*/is_replica);
+      return Fail(Code::kBusy,
+                  fmt::format("this node keeps {} bytes of hints for that replica already "
+                              "(hint_bytes_max): start that node, or remove it from the cluster",
+                              hints->bytes_max()));
+    }
+  }
+  // The hint is refused although its key is kept, so alerts learn that the limit has been reached.
+  if (!hints->HasRoomForValue(owner)) hints->CountRefusal(owner, /*is_dropped=*/false);
+  *record = HintNoteFor(*record);
+  return {};
+}
+
+// Before a row changes while the undo log is active. Returns as UndoLog::NoteChange.
+bool SaveForUndo(const StoreVerb& verb, const RowPlace& place, const LoadedRecord& stored,
+                 std::string_view record, UndoLog* undo) {
+  // A rollback removes a write that was sent again elsewhere, and must not count twice.
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  UndoImage image{place.space, place.key, stored.record};
+  if (join != nullptr && join->replaces) {
+    image.before = std::string_view();
+    image.replacement = record;
+  }
+  const bool is_saved = undo->NoteChange(image, record);
+  CHECK(!is_saved || !stored.outlined);
+  return is_saved;
+}
+
 }  // namespace
 
-Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch,
+Result<bool> Store::LoadToWrite(const StoreVerb& verb, const RowPlace& place, Fetch* fetch,
                                 Found* found) {
-  const Result<std::optional<Stored>> loaded = Load(place, fetch, &found->row, &verb);
+  const Result<std::optional<LoadedRecord>> loaded = rows_.Load(place, fetch, &found->row, &verb);
   if (loaded.has_value()) {
     if (loaded->has_value()) found->stored = **loaded;
     return loaded->has_value();
   }
   if (loaded.error().code != Code::kCorruption) return std::unexpected(loaded.error());
   if (place.space == Space::kData) {
-    found->damage = NoteBad(place.key);
+    found->damage = bad_rows().NoteBad(place.key);
   } else if (!found->row.empty()) {
     // What is bad is there still, as it was read.
     found->bad_hint_bytes = place.key.size() + found->row.size();
@@ -123,7 +166,7 @@ bool Store::ExecuteWrite(const Call& call) {
 Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
   const Step step = FindPlace(call, found);
   std::string_view& record = found->stored.record;
-  const bool is_own = record.data() == found->row.data() || last_row_.Is(record) ||
+  const bool is_own = record.data() == found->row.data() || rows_.cached().last_row().Is(record) ||
                       std::ranges::any_of(call.fetch->rows, [&](const FetchedRow& fetched) {
                         return fetched.record.data() == record.data();
                       });
@@ -133,9 +176,9 @@ Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
 }
 
 void Store::NoteIfAbsent(const Found& found, Fetch* fetch) const {
-  const Place& place = found.place;
+  const RowPlace& place = found.place;
   if (place.space != Space::kData || !fetch->rows.empty() || !found.stored.record.empty() ||
-      found.damage || turn_.HasRecord(Space::kData, place.key)) {
+      found.damage || rows_.turn().HasRecord(Space::kData, place.key)) {
     return;
   }
   fetch->rows.push_back({.name = {place.space, std::string(place.key)},
@@ -152,9 +195,9 @@ bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
   if (log < verbs.size()) {
     const Step step = FindPlaceInBatch(call(log), &found[log]);
     if (step != Step::kReady) return step == Step::kRefused;
-    repeats_row = TakeRecordsFromLogRow(found[log].stored.record, last_row_, verbs);
+    repeats_row = TakeRecordsFromLogRow(found[log].stored.record, rows_.cached().last_row(), verbs);
     // With no record before or after, StageWrite only waits for the sync.
-    if (repeats_row) found[log].stored = Stored();
+    if (repeats_row) found[log].stored = LoadedRecord();
   }
   bool lacks_rows = false;
   for (size_t i = 0; i < verbs.size(); ++i) {
@@ -188,7 +231,7 @@ Store::Step Store::RefuseWrite(const Call& call, const Found& found, const Error
 }
 
 Store::Step Store::FindPlace(const Call& call, Found* found) {
-  if (std::optional<Error> refuses = Refuses(*call.verb)) {
+  if (std::optional<Error> refuses = RefusalByDamage(rows_.damage(), *call.verb)) {
     call.Refuse(*std::move(refuses));
     return Step::kRefused;
   }
@@ -203,12 +246,12 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
   const auto refuse = [&](const Error& error, ActorId twin_of = {}) {
     return RefuseWrite(call, *found, error, twin_of);
   };
-  Stored& stored = found->stored;
+  LoadedRecord& stored = found->stored;
   const bool writes_hint = verb.hint_owner && !std::holds_alternative<RemoveVerb>(verb.action);
   const std::string_view base =
       writes_hint && IsHintNote(stored.record) ? std::string_view() : stored.record;
-  if (base.empty()) stored.remembered_since = minted_ + 1;
-  found->remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
+  if (base.empty()) stored.remembered_since = dots_.next_counter();
+  found->remembered_since = dots_.RememberedSince(stored.remembered_since);
   // Of a write of our own, the last dot that was minted for it.
   std::optional<lattice::Dot> minted;
   if (const auto* put = std::get_if<PutVerb>(&verb.action)) minted = put->sibling.dot;
@@ -216,18 +259,18 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     const types::EditTerms& terms = edit->terms;
     minted = {terms.author.actor, terms.first_counter + terms.dots - 1};
   }
-  if (minted) minted_ = std::max(minted_, minted->counter);
+  if (minted) dots_.NoteMinted(minted->counter);
   if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
-    minted_ = std::max(minted_, join->minted);
+    dots_.NoteMinted(join->minted);
   }
   std::optional<Digest> offered;
   if (verb.hint_overflow == HintOverflow::kNoteIfIncluded && writes_hint &&
-      !hints_.HasRoomForValue(*verb.hint_owner)) {
+      !rows_.hints().HasRoomForValue(*verb.hint_owner)) {
     offered = RecordDigest(std::get<JoinVerb>(verb.action).record);
   }
   Applied& applied = found->applied;
   Result<std::string> record =
-      Apply(&verb, base, found->remembered_since, {actor_, minted_}, &applied);
+      Apply(&verb, base, found->remembered_since, dots_.newest(), &applied);
   if (!record.has_value()) {
     if (record.error().code == Code::kBusy) {
       const Result<Voted> voted = DecodeVoted(stored.record);
@@ -240,9 +283,8 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
       return Step::kRefused;
     }
     if (record.error().code != Code::kConflict || applied.unseen) return refuse(record.error());
-    const ActorId twin_of = minted ? minted->actor : actor_;
-    // Whoever hears of it takes another actor, and what this one has written is theirs to know.
-    if (twin_of == actor_) actor_ = {};
+    const ActorId twin_of = minted ? minted->actor : dots_.newest().actor;
+    dots_.NoteTwinOf(twin_of);
     return refuse(record.error(), twin_of);
   }
   // Or replicas would copy the rows of a deleted table back to each other.
@@ -256,42 +298,17 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     return refuse(*refuse_new_values_);
   }
   if (writes_hint) {
-    const Status fits = LimitHint(verb, stored.record, offered, &*record);
+    const Status fits = LimitHint(verb, stored.record, offered, &*record, &rows_.hints());
     if (!fits) return refuse(fits.error());
   }
   found->record = *std::move(record);
   return Step::kReady;
 }
 
-Status Store::LimitHint(const StoreVerb& verb, std::string_view stored,
-                        std::optional<Digest> offered, std::string* record) {
-  const NodeId owner = *verb.hint_owner;
-  const bool is_replica = verb.hint_overflow != HintOverflow::kRefuse;
-  const bool has_note = IsHintNote(stored);
-  // A note stays one, because the verb may bring only a part of what it stands for.
-  if (!(has_note && is_replica)) {
-    if (record->size() <= (has_note ? 0 : stored.size()) || hints_.HasRoomForValue(owner))
-      return {};
-    const bool may_note =
-        verb.hint_overflow == HintOverflow::kNote || (offered && RecordDigest(*record) == *offered);
-    if (!may_note || !hints_.HasRoomForNote(owner)) {
-      hints_.CountRefusal(owner, /*is_dropped=*/is_replica);
-      return Fail(Code::kBusy,
-                  fmt::format("this node keeps {} bytes of hints for that replica already "
-                              "(hint_bytes_max): start that node, or remove it from the cluster",
-                              hints_.bytes_max()));
-    }
-  }
-  // The hint is refused although its key is kept, so alerts learn that the limit has been reached.
-  if (!hints_.HasRoomForValue(owner)) hints_.CountRefusal(owner, /*is_dropped=*/false);
-  *record = HintNoteFor(*record);
-  return {};
-}
-
 void Store::StageWrite(const Call& call, Found* found) {
   const StoreVerb& verb = *call.verb;
-  const Place& place = found->place;
-  const Stored& stored = found->stored;
+  const RowPlace& place = found->place;
+  const LoadedRecord& stored = found->stored;
   Applied& applied = found->applied;
   std::string& record = found->record;
   const bool removes = std::holds_alternative<RemoveVerb>(verb.action);
@@ -312,27 +329,33 @@ void Store::StageWrite(const Call& call, Found* found) {
       removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::move(applied.held);
   Logging logging = verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
   // What is stored unchanged is covered by the next sync only if it is in the log.
-  const bool covered = logging == Logging::kUnlogged || !wrote_unlogged_;
+  const bool covered = logging == Logging::kUnlogged || !rows_.wrote_unlogged();
   if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
     return;
   }
-  if (undo_.active() && SaveRecord(verb, *found)) logging = Logging::kLogged;
+  if (rows_.undo().active() && SaveForUndo(verb, place, stored, record, &rows_.undo()))
+    logging = Logging::kLogged;
   std::optional<Digest> digest;
   if (trees_ != nullptr && place.space == Space::kData) {
-    digest = DigestOf(record);
+    digest = TreeDigestOf(record);
     std::optional<Digest> known =
         applied.patch.empty() ? stored.outlined : BaseOfPatch(applied.patch);
-    if (last_row_.Is(stored.record)) known = last_row_.facts().digest;
-    trees_->Change(place.key, known ? known : DigestOf(stored.record), digest);
+    if (rows_.cached().last_row().Is(stored.record))
+      known = rows_.cached().last_row().facts().digest;
+    trees_->Change(place.key, known ? known : TreeDigestOf(stored.record), digest);
   }
   // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
   // change, and what is removed is dead or held by others.
   const bool is_change =
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
-  if (changes_ != nullptr && is_change) changes_->Note(place.key);
+  if (is_change) observers_.NoteChange(place.key);
   if (place.space == Space::kData && IsOrderedKey(place.key)) {
-    if (table_rows_ && is_change) table_rows_(place.key, record);
-    StageMark(verb, *found, record);
+    observers_.NoteTableRow(verb,
+                            {.before = stored.record,
+                             .after = record,
+                             .is_before_unknown = found->damage.has_value(),
+                             .is_reported = is_change},
+                            &rows_);
   }
   if (is_change && IsForeignJoin(verb) && !ChunkIn(place.key).empty() && record != stored.record) {
     waiting.chunk_changed = place.key;
@@ -342,57 +365,12 @@ void Store::StageWrite(const Call& call, Found* found) {
   const auto died_at =
       place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
   const bool was_note = place.space == Space::kHints && IsHintNote(stored.record) &&
-                        !turn_.HasRecord(place.space, place.key);
-  StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
-              verb.background, died_at, applied.patch, digest);
-  if (was_note) turn_.FindRecord(place.space, place.key)->hint_was_note = true;
+                        !rows_.turn().HasRecord(place.space, place.key);
+  rows_.StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
+                    verb.background, died_at, applied.patch, digest);
+  if (was_note) rows_.turn().FindRecord(place.space, place.key)->hint_was_note = true;
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
-}
-
-void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_view record) {
-  const std::string_view key = found.place.key;
-  const std::optional<WaitingEvents> events = EventsIn(key, record);
-  const bool is_unknown = found.damage.has_value();  // the stored row cannot be read
-  const bool had_events = EventsIn(key, found.stored.record).has_value();
-  if (!events && !had_events && !is_unknown) return;
-  if (events.has_value() != had_events || is_unknown) {
-    Write mark = MarkWrite(key, events.has_value());
-    StageMeta(std::move(mark.key), std::move(mark.value));
-  }
-  if (events_)
-    events_(key, events ? &*events : nullptr, std::holds_alternative<EditVerb>(verb.action));
-}
-
-void Store::StageMeta(std::string key, std::optional<std::string> value) {
-  turn_.AddMeta({Space::kMeta, std::move(key), std::move(value)});
-}
-
-void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
-                        Logging logging, size_t bytes_before, bool background,
-                        std::optional<WallTime> died_at, std::string_view patch,
-                        std::optional<Digest> digest) {
-  if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
-  wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
-  StagedWrite* staged = turn_.FindRecord(place.space, place.key);
-  if (staged == nullptr) {
-    staged = &turn_.AddRecord(place.space, place.key);
-    staged->logging = logging;
-    staged->background = background;
-    if (place.space == Space::kHints) staged->hint_bytes_before = bytes_before;
-    if (!patch.empty()) staged->patch = patch;
-  } else {
-    // The record holds what both verbs wrote, so it is logged if one of them asks for it.
-    if (logging == Logging::kLogged) staged->logging = Logging::kLogged;
-    staged->background &= background;
-    if (!staged->patch.empty())
-      staged->patch = patch.empty() ? "" : ComposePatches(staged->patch, patch);
-    staged->write.value.reset();
-  }
-  if (!record.empty()) staged->write.value = std::move(record);
-  staged->remembered_since = remembered_since;
-  staged->died_at = died_at;
-  staged->digest = digest;
 }
 
 }  // namespace eddy::storage
