@@ -147,21 +147,10 @@ Status Encoder::AppendPeerMessage(const PeerMessage& message, std::string* out,
       message);
 }
 
-Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
-  // A batch is limited by its bytes, and has a table for each record. The work stays proportional
-  // to the payload, even if a forged message names one table many times.
-  constexpr size_t kKeyedRecordBytesMin = 16;
-  if (!HasFixedLayout(payload)) {
-    const auto root = Root<flat::PeerMessage>(payload, "message",
-                                              kTablesMax + payload.size() / kKeyedRecordBytesMin);
-    if (!root) return std::unexpected(root.error());
-  }
-  const flat::PeerMessage& message = *flatbuffers::GetRoot<flat::PeerMessage>(payload.data());
+namespace {
+
+Result<PeerMessage> DecodePeerBody(const flat::PeerMessage& message, std::string_view payload) {
   const uint64_t op = message.op();
-  if (message.body_type() > flat::PeerBody::MAX) {
-    return Fail(Code::kUnsupported, "a message of a newer version");
-  }
-  if (message.body() == nullptr) return Malformed("message");
   switch (message.body_type()) {
     case flat::PeerBody::ReadRequest:
       return FromBody(op, *message.body_as_ReadRequest());
@@ -252,6 +241,25 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       break;
   }
   return Malformed("message");
+}
+
+}  // namespace
+
+Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
+  // A batch is limited by its bytes, and has a table for each record. The work stays proportional
+  // to the payload, even if a forged message names one table many times.
+  constexpr size_t kKeyedRecordBytesMin = 16;
+  if (!HasFixedLayout(payload)) {
+    const auto root = Root<flat::PeerMessage>(payload, "message",
+                                              kTablesMax + payload.size() / kKeyedRecordBytesMin);
+    if (!root) return std::unexpected(root.error());
+  }
+  const flat::PeerMessage& message = *flatbuffers::GetRoot<flat::PeerMessage>(payload.data());
+  if (message.body_type() > flat::PeerBody::MAX) {
+    return Fail(Code::kUnsupported, "a message of a newer version");
+  }
+  if (message.body() == nullptr) return Malformed("message");
+  return DecodePeerBody(message, payload);
 }
 
 }  // namespace eddy::wire

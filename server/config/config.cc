@@ -425,31 +425,31 @@ static void FitMemoryLimit(Config* config, uint64_t machine_memory_bytes) {
       machine_memory_bytes >> 20, given >> 20, limit >> 20);
 }
 
-std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_bytes) {
-  std::vector<ConfigError> errors;
-  if (config->cluster.empty()) errors.push_back({"", "the cluster's name must not be empty"});
-  if (auto ok = CheckSeeds(config->seeds); !ok) errors.push_back({"", ok.error().text});
+namespace {
+
+// The name, host and peer port. False: the node has no name, so nothing else can be checked.
+bool CompleteAddress(Config* config, std::vector<ConfigError>* errors) {
   if (config->seeds.empty()) {
     if (config->name.empty()) config->name = "n1";
     if (config->host.empty() && !IsWildcardHost(config->listen)) config->host = config->listen;
     if (config->host.empty()) config->host = "127.0.0.1";
     if (!config->peer) config->peer = 0;
   } else if (config->name.empty()) {
-    errors.push_back({"", "a node with seeds needs a name: pass --name, or set name in [node]"});
-    return errors;
+    errors->push_back({"", "a node with seeds needs a name: pass --name, or set name in [node]"});
+    return false;
   } else if (const auto own = std::ranges::find(config->seeds, config->name, &Seed::name);
              own != config->seeds.end()) {
     if (config->host.empty()) config->host = own->host;
     if (!config->peer) config->peer = own->peer_port;
     if (!config->zone.empty() && !own->zone.empty() && config->zone != own->zone) {
-      errors.push_back({"", fmt::format("node '{}' is configured with zone '{}', but its seed "
-                                        "entry says '{}': correct one of them",
-                                        config->name, config->zone, own->zone)});
+      errors->push_back({"", fmt::format("node '{}' is configured with zone '{}', but its seed "
+                                         "entry says '{}': correct one of them",
+                                         config->name, config->zone, own->zone)});
     }
     if (config->zone.empty()) config->zone = own->zone;
   } else {
     if (config->host.empty()) {
-      errors.push_back(
+      errors->push_back(
           {"", fmt::format("node '{}' is not in the seed list, so it needs the address at which "
                            "other nodes reach it: give --host, or set host in [node]",
                            config->name)});
@@ -457,34 +457,37 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     if (!config->peer) config->peer = 7401;
   }
   if (!config->seeds.empty() && IsWildcardHost(config->host)) {
-    errors.push_back({"", fmt::format("other nodes cannot connect to {0}: use --listen {0}, and "
-                                      "set --host to a name or address of this machine",
-                                      config->host)});
+    errors->push_back({"", fmt::format("other nodes cannot connect to {0}: use --listen {0}, and "
+                                       "set --host to a name or address of this machine",
+                                       config->host)});
   }
   if (config->listen.empty()) config->listen = config->host;
   if (!config->seeds.empty() && *config->peer == 0) {
-    errors.push_back(
+    errors->push_back(
         {"", "a node with seeds needs a peer port: set --peer-port to a port other than 0"});
   }
-  if (config->engine == EngineKind::kMemory && config->replaces.empty()) {
-    // What it was before has gone with its memory.
-    config->replaces = config->name;
+  return true;
+}
+
+void CheckAsMember(const Config& config, std::vector<ConfigError>* errors) {
+  ring::Member self{.id = NodeId{0, 1}, .name = config.name, .zone = config.zone};
+  self.doors.host = config.host;
+  self.region = ring::StoredRegionName(config.region);
+  if (config.region == node::BucketProperties::kNoHome) {
+    errors->push_back({"", "a region cannot be named 'none', which is a value of a bucket's home"});
   }
-  ring::Member self{.id = NodeId{0, 1}, .name = config->name, .zone = config->zone};
-  self.doors.host = config->host;
-  self.region = ring::StoredRegionName(config->region);
-  if (config->region == node::BucketProperties::kNoHome) {
-    errors.push_back({"", "a region cannot be named 'none', which is a value of a bucket's home"});
-  }
-  if (config->weight == 0 && (config->seeds.empty() || config->region.empty())) {
-    errors.push_back({"",
-                      "weight = 0 makes the node an arbiter, which needs seeds and a region of its "
-                      "own: set region in [node], or a weight of 1 or more"});
+  if (config.weight == 0 && (config.seeds.empty() || config.region.empty())) {
+    errors->push_back(
+        {"",
+         "weight = 0 makes the node an arbiter, which needs seeds and a region of its "
+         "own: set region in [node], or a weight of 1 or more"});
   }
   if (auto ok = ring::CheckMembers({self}); !ok) {
-    errors.push_back({"", fmt::format("this node cannot be a member: {}", ok.error().text)});
+    errors->push_back({"", fmt::format("this node cannot be a member: {}", ok.error().text)});
   }
+}
 
+void CompletePorts(Config* config, std::vector<ConfigError>* errors) {
   if (!config->shard) {
     const unsigned port = unsigned{config->resp} + Config::kShardPortOffset;
     const bool opens = config->standalone != 0 && config->resp != 0 && port <= UINT16_MAX;
@@ -500,14 +503,17 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   for (size_t i = 0; i < std::size(doors); ++i) {
     for (size_t j = 0; j < i; ++j) {
       if (doors[i].second == 0 || doors[i].second != doors[j].second) continue;
-      errors.push_back(
+      errors->push_back(
           {"",
            fmt::format(
                "the {} and {} listeners have the same port {}: change one of them in [listeners]",
                doors[j].first, doors[i].first, doors[i].second)});
     }
   }
-  CheckAnnouncement(*config, &errors);
+}
+
+void CompleteMemory(Config* config, uint64_t machine_memory_bytes,
+                    std::vector<ConfigError>* errors) {
   const bool has_default_memory = !config->memory_limit_bytes;
   if (has_default_memory) {
     config->memory_limit_bytes = MemoryLimitFor(machine_memory_bytes);
@@ -516,11 +522,28 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
   // After the partitions, on which all founders must agree.
   FitMemoryLimit(config, machine_memory_bytes);
   if (const auto plan = PlanMemory(NeedsOf(*config)); !plan) {
-    if (!config->memory_warning.empty()) errors.push_back({"", config->memory_warning});
+    if (!config->memory_warning.empty()) errors->push_back({"", config->memory_warning});
     const char* const cause =
         ". Its default is at most half of the machine's or container's memory, so give that more";
-    errors.push_back({"", plan.error().text + (has_default_memory ? cause : "")});
+    errors->push_back({"", plan.error().text + (has_default_memory ? cause : "")});
   }
+}
+
+}  // namespace
+
+std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_bytes) {
+  std::vector<ConfigError> errors;
+  if (config->cluster.empty()) errors.push_back({"", "the cluster's name must not be empty"});
+  if (auto ok = CheckSeeds(config->seeds); !ok) errors.push_back({"", ok.error().text});
+  if (!CompleteAddress(config, &errors)) return errors;
+  if (config->engine == EngineKind::kMemory && config->replaces.empty()) {
+    // What it was before has gone with its memory.
+    config->replaces = config->name;
+  }
+  CheckAsMember(*config, &errors);
+  CompletePorts(config, &errors);
+  CheckAnnouncement(*config, &errors);
+  CompleteMemory(config, machine_memory_bytes, &errors);
   const bool tls = config->tls_clients != TlsMode::kOff || config->tls_peers != TlsMode::kOff;
   if (tls && (config->tls_certificate.empty() || config->tls_key.empty())) {
     errors.push_back(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -99,6 +100,47 @@ void AddRegionsToStatus(const MonitoredParts& parts, Now now, wire::NodeStatus* 
                                                     .has_gap = link.has_gap});
     if (link.lag) shown.lag_ms = std::chrono::ceil<std::chrono::milliseconds>(*link.lag).count();
   }
+}
+
+using AddCounter = std::function<void(std::string name, uint64_t value)>;
+
+void AddRedisCounters(const Listeners& listeners, MonotonicTime now, const AddCounter& add) {
+  const TimerUsage timers = listeners.key_watch().usage();
+  add("expiry_timers_dropped", timers.dropped);
+  add("now_expiry_timer_file_bytes", timers.file_bytes);
+  add("dbsize_walks", listeners.counting_limit().exceeded);
+  add("tracked_keys_evicted", listeners.tracking().evictions());
+  add("subscriptions_unordered", listeners.subscriptions().unordered());
+  add("busy_connection_turns", listeners.turns().turns_taken());
+  const ScriptTimeLimit& scripts = listeners.script_time();
+  add("scripts_timed_out", scripts.timeouts());
+  add("now_script_timed_out_recently", scripts.HasRecentTimeout(now) ? 1 : 0);
+}
+
+void AddStoreCounters(const Shard& shard, const AddCounter& add) {
+  const storage::Turns::Counters& store = shard.store().turns().counters();
+  add("now_store_reads_waiting", shard.store().turns().reads_waiting());
+  add("store_verbs", store.verbs);
+  add("store_disk_reads", store.disk_reads);
+  add("store_commits", store.commits);
+  add("store_syncs", store.syncs);
+  add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
+  add("hints_refused", shard.store().turns().hints().refused());
+  uint64_t hinted_keys = 0;
+  for (const auto& [owner, usage] : shard.store().turns().hints().usage())
+    hinted_keys += usage.rows;
+  add("now_hinted_keys", hinted_keys);
+  add("hints_dropped", shard.store().turns().hints().dropped());
+  add("store_refused_no_room", store.refused_no_room);
+}
+
+void AddUndoCounters(const storage::UndoLog& undo, uint64_t bytes, const AddCounter& add) {
+  const storage::HistoryClock& history = undo.state().clock;
+  const Duration window =
+      history.EndOf(undo.tick()) - history.EndOf(undo.OldestSince().value_or(undo.tick()));
+  add("now_undo_bytes", bytes);
+  add("now_undo_window_seconds", WholeSecondsOf(std::max(window, Duration::zero())));
+  add("now_undo_shortened", undo.IsShortened() ? 1 : 0);
 }
 
 }  // namespace
@@ -392,31 +434,9 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("client_connections_accepted", accepted);
   add("client_connections_refused", refused);
   add("client_connections_evicted", parts_.listeners.tcp().evicted);
-  const TimerUsage timers = parts_.listeners.key_watch().usage();
-  add("expiry_timers_dropped", timers.dropped);
-  add("now_expiry_timer_file_bytes", timers.file_bytes);
-  add("dbsize_walks", parts_.listeners.counting_limit().exceeded);
-  add("tracked_keys_evicted", parts_.listeners.tracking().evictions());
-  add("subscriptions_unordered", parts_.listeners.subscriptions().unordered());
-  add("busy_connection_turns", parts_.listeners.turns().turns_taken());
-  const ScriptTimeLimit& scripts = parts_.listeners.script_time();
-  add("scripts_timed_out", scripts.timeouts());
-  add("now_script_timed_out_recently", scripts.HasRecentTimeout(context_.monotonic()) ? 1 : 0);
+  AddRedisCounters(parts_.listeners, context_.monotonic(), add);
   add("logins_failed", parts_.authority.logins_failed());
-  const storage::Turns::Counters& store = shard.store().turns().counters();
-  add("now_store_reads_waiting", shard.store().turns().reads_waiting());
-  add("store_verbs", store.verbs);
-  add("store_disk_reads", store.disk_reads);
-  add("store_commits", store.commits);
-  add("store_syncs", store.syncs);
-  add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
-  add("hints_refused", shard.store().turns().hints().refused());
-  uint64_t hinted_keys = 0;
-  for (const auto& [owner, usage] : shard.store().turns().hints().usage())
-    hinted_keys += usage.rows;
-  add("now_hinted_keys", hinted_keys);
-  add("hints_dropped", shard.store().turns().hints().dropped());
-  add("store_refused_no_room", store.refused_no_room);
+  AddStoreCounters(shard, add);
   add("now_disk_free_percent", disk_.free_percent());
   add("now_out_of_room", disk_.out_of_space() ? 1 : 0);
   add("now_unverified_after_full_disk", disk_.WasFullSince(shard.node().equal_since()) ? 1 : 0);
@@ -446,14 +466,8 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_lost_buckets", shard.node().buckets().CountLost());
   add("now_unfinished_restores", RestoresOf(parts_.cluster.settings()).size());
   add("now_requests_before_restore", shard.RequestsBeforeRestore());
-  const storage::UndoLog& undo = shard.undo();
-  const storage::HistoryClock& history = undo.state().clock;
-  const Duration window =
-      history.EndOf(undo.tick()) - history.EndOf(undo.OldestSince().value_or(undo.tick()));
   add("now_log_sweep_seconds", WholeSecondsOf(shard.node().SweepAge(context_.clock.Read().wall)));
-  add("now_undo_bytes", parts_.engine.UndoBytes());
-  add("now_undo_window_seconds", WholeSecondsOf(std::max(window, Duration::zero())));
-  add("now_undo_shortened", undo.IsShortened() ? 1 : 0);
+  AddUndoCounters(shard.undo(), parts_.engine.UndoBytes(), add);
   for (wire::Counter& gauge : last_backup_.Gauges(context_.clock.Read().wall))
     counters.push_back(std::move(gauge));
   add("now_damaged_ranges", health.damaged_ranges);

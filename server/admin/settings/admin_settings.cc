@@ -525,6 +525,53 @@ Status PlaceOrder(const ProcessSubject& process, SettingsOrder order, const Sett
   return {};
 }
 
+Result<SettingsOrder> ReadSettingsOrder(const ProcessSubject& process, const Json& arguments) {
+  const auto changes = arguments.find("changes");
+  if (changes == arguments.end() || !changes->is_array() || changes->empty()) {
+    return Fail(Code::kInvalidArgument, "changes must be a list of at least one change");
+  }
+  const std::string by = arguments.value("by", "");
+  SettingsOrder order{
+      .id = fmt::format("{:016x}{:016x}", process.random.Next(), process.random.Next()),
+      .by = fmt::format("{}, through {}", by.empty() ? "somebody" : by, process.config.name),
+      .at = process.now.wall,
+      .changes = {}};
+  for (const Json& json : *changes) {
+    auto change = ReadChange(json);
+    if (!change) return std::unexpected(change.error());
+    order.changes.push_back(*std::move(change));
+  }
+  return order;
+}
+
+// Whether the regions, the memory and the members of the cluster can serve these buckets.
+Status CheckBucketsFit(const ProcessSubject& process, const node::BucketTable& buckets,
+                       bool renames_region) {
+  const ring::LayoutHistory* const layouts = process.cluster.layouts();
+  if (layouts != nullptr && !renames_region) {
+    if (Status ok = CheckRegionsOfBuckets(layouts->newest(), process.buckets, buckets); !ok)
+      return ok;
+  }
+  if (Status ok = CheckMemoryForTrees(process, buckets); !ok) return ok;
+  if (Status ok = CheckUndoSettings(process, buckets); !ok) return ok;
+  return CheckLeaders(process, buckets.leaders());
+}
+
+Status CheckUsersAfter(const ProcessSubject& process, const Settings& next) {
+  const auto users = UsersOf(next, process.authority);
+  if (!users) return std::unexpected(users.error());
+  if (const auto before = UsersOf(process.cluster.settings(), process.authority)) {
+    if (Status ok = CheckCommands(*before, *users); !ok) return ok;
+  }
+  if (!SomebodyMayChangeSettings(*users)) {
+    return Fail(Code::kInvalidArgument,
+                "nothing was changed: no user could change the settings afterwards. First create "
+                "an administrator: 'eddyctl user set admin on allkeys allchannels allcommands "
+                "--new-password'");
+  }
+  return {};
+}
+
 }  // namespace
 
 Json OverriddenConfig(const ProcessSubject& process) {
@@ -565,21 +612,10 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
 }
 
 AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arguments) {
-  const auto changes = arguments.find("changes");
-  if (changes == arguments.end() || !changes->is_array() || changes->empty()) {
-    return Fail(Code::kInvalidArgument, "changes must be a list of at least one change");
-  }
-  const std::string by = arguments.value("by", "");
-  SettingsOrder order{
-      .id = fmt::format("{:016x}{:016x}", process.random.Next(), process.random.Next()),
-      .by = fmt::format("{}, through {}", by.empty() ? "somebody" : by, process.config.name),
-      .at = process.now.wall,
-      .changes = {}};
-  for (const Json& json : *changes) {
-    auto change = ReadChange(json);
-    if (!change) return std::unexpected(change.error());
-    order.changes.push_back(*std::move(change));
-  }
+  auto read = ReadSettingsOrder(process, arguments);
+  if (!read) return std::unexpected(read.error());
+  SettingsOrder order = *std::move(read);
+  const size_t changes_given = order.changes.size();
   std::set<std::string> unused;
   for (const Json& name : arguments.value("unused", Json::array())) {
     if (name.is_string()) unused.insert(name.get<std::string>());
@@ -605,7 +641,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   }
   const bool renames = ChangesRenamedRegion(order);
   if (renames) {
-    if (changes->size() > 1 || process.cluster.layouts() == nullptr) {
+    if (changes_given > 1 || process.cluster.layouts() == nullptr) {
       return Fail(Code::kInvalidArgument, "renamed_region must be changed alone, through a member");
     }
     const Status ok = CompleteRegionRename(*process.cluster.layouts(), settings, &order);
@@ -618,28 +654,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (Status ok = CheckTables(process, *next, *buckets, &unused); !ok) {
     return std::unexpected(ok.error());
   }
-  if (const ring::LayoutHistory* const layouts = process.cluster.layouts();
-      layouts != nullptr && !renames) {
-    const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
-    if (!fits) return std::unexpected(fits.error());
-  }
-  if (Status ok = CheckMemoryForTrees(process, *buckets); !ok) return std::unexpected(ok.error());
-  if (Status ok = CheckUndoSettings(process, *buckets); !ok) {
+  if (Status ok = CheckBucketsFit(process, *buckets, renames); !ok)
     return std::unexpected(ok.error());
-  }
-  if (Status ok = CheckLeaders(process, buckets->leaders()); !ok)
-    return std::unexpected(ok.error());
-  const auto users = UsersOf(*next, process.authority);
-  if (!users) return std::unexpected(users.error());
-  if (const auto before = UsersOf(settings, process.authority)) {
-    if (Status ok = CheckCommands(*before, *users); !ok) return std::unexpected(ok.error());
-  }
-  if (!SomebodyMayChangeSettings(*users)) {
-    return Fail(Code::kInvalidArgument,
-                "nothing was changed: no user could change the settings afterwards. First create "
-                "an administrator: 'eddyctl user set admin on allkeys allchannels allcommands "
-                "--new-password'");
-  }
+  if (Status ok = CheckUsersAfter(process, *next); !ok) return std::unexpected(ok.error());
   if (Status ok = CheckConsistency(process, *buckets, unused); !ok) {
     return std::unexpected(ok.error());
   }

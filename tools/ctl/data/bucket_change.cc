@@ -159,6 +159,67 @@ auto AskUntilConvertible(const GlobalOptions& global, const Json& settings, cons
   }
 }
 
+void AddIndexLosses(const insight::BucketIndexes& former, const insight::BucketIndexes& indexes,
+                    std::vector<std::string>* losses) {
+  for (const auto& [name, was_ordered] : former) {
+    const auto index = indexes.find(name);
+    if (index == indexes.end() || index->second == was_ordered) continue;
+    losses->push_back(fmt::format(
+        "Look-ups in the index {} miss all present values until 'eddyctl index repair' has run, "
+        "which needs every member.",
+        name));
+  }
+}
+
+bool ChangesProperty(const Json& settings, const Json& values, const char* key) {
+  for (const auto& [name, value] : values.items()) {
+    const Json was = FindSetting(settings, name).value;
+    if (value.value(key, Json()) != was.value(key, Json())) return true;
+    if (value.contains(key) && value.contains(kHoldsTables) != was.contains(kHoldsTables))
+      return true;
+  }
+  return false;
+}
+
+struct PlannedMoves {
+  bool moves = false;
+  bool has_keys = true;
+  std::set<std::string> regions_left = {};
+};
+
+// Asks which replicas the change would move, prints that as the options ask, and adds to `losses`.
+Result<PlannedMoves> PreviewMoves(const GlobalOptions& global, const BucketOptions& options,
+                                  const Json& settings, const Json& values,
+                                  const std::vector<std::string>& unused,
+                                  std::vector<std::string>* losses) {
+  const Output& output = global.output;
+  const bool changes_n = ChangesProperty(settings, values, "n");
+  const bool may_move =
+      (changes_n || ChangesProperty(settings, values, "regions")) && unused.empty();
+  if (!options.plan && losses->empty() && !may_move) return PlannedMoves();
+  auto plan = PlanReplicaMoves(global, settings, values, unused);
+  if (!plan) return std::unexpected(plan.error());
+  const bool moves = !plan->at("buckets").empty();
+  const bool has_keys =
+      changes_n || std::ranges::any_of(plan->at("buckets"),
+                                       [](const Json& bucket) { return bucket.at("keys") != 0; });
+  std::set<std::string> regions_left;
+  // Deleted keys leave their names, so only a new bucket without keys needs no purge.
+  if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
+  if (!regions_left.empty() && AnyKeepsHistory(settings)) {
+    losses->emplace_back(insight::kHistoryStaysInRegion);
+  }
+  if (options.plan && output.json()) {
+    if (!losses->empty()) (*plan)["losses"] = *losses;
+    output.Json(*plan);
+  } else if (moves && !output.json() && (options.plan || (has_keys && !output.quiet()))) {
+    PrintReplicaPlan(output, *plan);
+  } else if (options.plan && losses->empty()) {
+    output.Line("No data moves.");
+  }
+  return PlannedMoves{moves, has_keys, std::move(regions_left)};
+}
+
 }  // namespace
 
 ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
@@ -188,47 +249,10 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   const auto indexes =
       insight::ParseIndexes(wanted.value("indexes", "")).value_or(insight::BucketIndexes());
   auto former_indexes = IndexesByBucket(settings);
-  for (const auto& [name, was_ordered] : former_indexes[options.bucket]) {
-    const auto index = indexes.find(name);
-    if (index == indexes.end() || index->second == was_ordered) continue;
-    losses.push_back(fmt::format(
-        "Look-ups in the index {} miss all present values until 'eddyctl index repair' has run, "
-        "which needs every member.",
-        name));
-  }
-  bool moves = false;
-  bool has_keys = true;
-  std::set<std::string> regions_left;
-  const auto changes = [&](const char* key) {
-    for (const auto& [name, value] : values.items()) {
-      const Json was = FindSetting(settings, name).value;
-      if (value.value(key, Json()) != was.value(key, Json())) return true;
-      if (value.contains(key) && value.contains(kHoldsTables) != was.contains(kHoldsTables))
-        return true;
-    }
-    return false;
-  };
-  if (options.plan || !losses.empty() || ((changes("n") || changes("regions")) && unused.empty())) {
-    auto plan = PlanReplicaMoves(global, settings, values, unused);
-    if (!plan) return output.Fail(plan.error());
-    moves = !plan->at("buckets").empty();
-    has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
-                 return bucket.at("keys") != 0;
-               });
-    // Deleted keys leave their names, so only a new bucket without keys needs no purge.
-    if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
-    if (!regions_left.empty() && AnyKeepsHistory(settings)) {
-      losses.emplace_back(insight::kHistoryStaysInRegion);
-    }
-    if (options.plan && output.json()) {
-      if (!losses.empty()) (*plan)["losses"] = losses;
-      output.Json(*plan);
-    } else if (moves && !output.json() && (options.plan || (has_keys && !output.quiet()))) {
-      PrintReplicaPlan(output, *plan);
-    } else if (options.plan && losses.empty()) {
-      output.Line("No data moves.");
-    }
-  }
+  AddIndexLosses(former_indexes[options.bucket], indexes, &losses);
+  const auto planned = PreviewMoves(global, options, settings, values, unused, &losses);
+  if (!planned) return output.Fail(planned.error());
+  const auto& [moves, has_keys, regions_left] = *planned;
   if (options.plan) {
     for (const std::string& loss : losses) {
       if (!output.json()) output.Line(loss);
@@ -239,7 +263,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   }
   const bool moves_keys = moves && (has_keys || !losses.empty());
   if (const auto ended = ConfirmBucketChange(output, options, moves_keys, losses)) return *ended;
-  const bool awaits_end = options.wait || changes("regions");
+  const bool awaits_end = options.wait || ChangesProperty(settings, values, "regions");
   std::string waits_for;
   const auto version = AskUntilConvertible(global, settings, values, [&] {
     return ChangeSettings(global, ListOfChanges(settings, values), unused, Somebody(),
@@ -271,7 +295,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     return ExitCode::kOk;
   }
   // Until all members use the new regions, a write could reach a disk in one of the old ones.
-  if (changes("regions") && !moves) {
+  if (ChangesProperty(settings, values, "regions") && !moves) {
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
   if (moves && awaits_end) return FinishMove(global, values, regions_left);
