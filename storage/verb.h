@@ -80,7 +80,8 @@ struct PutVerb {
 };
 
 // A delete coordinated here: Record::Delete. Results as for PutVerb. Deleting what was never seen
-// writes nothing; and kUnavailable where all that this replica holds is less than it held.
+// writes nothing; and kUnavailable where all that this replica holds is less than it held. Of a key
+// with chunks it removes nothing, unless that has several plain values.
 struct DeleteVerb {
   std::optional<lattice::CausalContext> seen;  // nullopt: all that this replica holds
 };

@@ -12,6 +12,7 @@ eddy_library(eddy_types
     chunks/chunk_ranks.cc chunks/chunk_summary.cc
     chunks/chunked_counting.cc structures/packed_members.cc
     chunks/chunked_listing.cc chunks/chunked_pending.cc
+    chunks/chunked_doubles.cc chunks/deleted_dots.cc chunks/doubled_elements.cc
     chunks/chunked_changes.cc chunks/chunked_view.cc excerpt_edit.cc
     chunks/contents_change.cc chunks/own_reach.cc chunks/pending_search.cc chunks/view_marks.cc
     commands/items.cc commands/list_claims.cc string_notes.cc structures/blind_additions.cc structures/confirmed_increments.cc

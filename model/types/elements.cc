@@ -335,11 +335,10 @@ Amount Elements::SumOfIncrements(const Element& element) const {
   for (size_t place = element.place; place != kNone; place = next_[place]) {
     const Sibling& part = record_.siblings()[place];
     if (part.chain == 0) continue;
-    if (IsConfirmedIncrement(part.field, part.value)) {
-      confirmed.push_back(ConfirmedIncrement::Decode(part.value));
-    } else if (IsBlind(part)) {
-      // The chunk that has confirmed it may arrive before the record that has dropped it.
+    if (IsOfBlindChain(part)) {
       confirmed.push_back(ConfirmedIncrement::Of(part, record_.marks()));
+    } else if (IsConfirmedIncrement(part.field, part.value)) {
+      confirmed.push_back(ConfirmedIncrement::Decode(part.value));
     } else {
       sum += TotalOf(part);
     }
@@ -700,49 +699,16 @@ void Elements::ConfirmValue(Element* element) {
   sibling.timestamp = std::min(base->timestamp, terms_->timestamp);
 }
 
-void Elements::ConfirmIncrement(const Element& element, const Sibling& blind) {
-  auto increment = ConfirmedIncrement::Of(blind, record_.marks());
-  // A chain that goes on would otherwise leave a sibling for each hint.
-  for (size_t place = element.place; place != kNone; place = next_[place]) {
-    const Sibling& part = record_.siblings()[place];
-    if (part.chain == 0 || !IsConfirmedIncrement(part.field, part.value)) continue;
-    const auto earlier = ConfirmedIncrement::Decode(part.value);
-    if (!earlier.IsContinuedBy(increment)) continue;
-    increment.from = earlier.from;
-    dropped_[place] = true;
-  }
-  Sibling& sibling = NewSibling(type_, element.name);
-  sibling.value = increment.Encode();
-  sibling.chain = kNewChain;
-  sibling.timestamp = std::min(blind.timestamp, terms_->timestamp);
-}
-
-bool Elements::ConfirmValueInPlace(const Element& element) {
-  const Sibling* const base = BaseOf(element);
-  if (base == nullptr || !IsBlind(*base) || type_ == Type::kHyperLogLog) return false;
-  for (size_t place = element.place; place != kNone; place = next_[place]) {
-    if (record_.siblings()[place].chain != 0) return false;
-  }
-  for (size_t place = element.place; place != kNone; place = next_[place]) {
-    dropped_[place] = &record_.siblings()[place] != base;
-  }
-  confirmed_in_place_.push_back(base->dot);
-  return true;
-}
-
-void Elements::ConfirmBlindAdditions(bool keeps_dots) {
+void Elements::ConfirmBlindAdditions() {
   Begin(type_);
-  for (Element& element : elements_) {
-    if (element.gone || (keeps_dots && ConfirmValueInPlace(element))) continue;
-    // A blind value that has lost against a later one goes without a trace.
-    ConfirmValue(&element);
+  for (const Element& element : elements_) {
+    if (element.gone) continue;
     for (size_t place = element.place; place != kNone; place = next_[place]) {
       const Sibling& part = record_.siblings()[place];
-      if (!IsBlind(part)) continue;
-      dropped_[place] = true;
-      if (part.chain != 0) ConfirmIncrement(element, part);
+      if (IsBlind(part)) confirmed_in_place_.push_back(part.dot);
     }
   }
+  std::ranges::sort(confirmed_in_place_);
   if (!is_unconfirmed_) return;
   // Nothing from before the blind additions is left, and the chunks have to follow.
   Expire(expires_at_);

@@ -220,10 +220,10 @@ class Elements {
   // Requires that there is a key.
   void Expire(WallTime expires_at);
   void ExpireField(const Element* field, WallTime expires_at);
-  // Replaces all blind additions by ordinary elements, or removes them if they are dropped.
-  // Requires a collection, and a dot for each of them and one more. With `keeps_dots`, the value of
-  // an element without increments is confirmed in place, and is not written again.
-  void ConfirmBlindAdditions(bool keeps_dots);
+  // Makes ordinary elements of all blind additions under their own dots, or removes them if they
+  // are dropped. Requires a collection, and a dot for its expiry.
+  void ConfirmBlindAdditions();
+  // Ascending.
   std::span<const lattice::Dot> confirmed_in_place() const { return confirmed_in_place_; }
   // What ExpireField has changed without a new dot.
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
@@ -280,12 +280,9 @@ class Elements {
   void ExpireString(WallTime expires_at);
 
   bool IsBlindEdit() const { return terms_ != nullptr && terms_->is_blind; }
-  // These write ordinary siblings in place of blind ones. They keep the timestamps, so that a later
-  // blind value still wins when its hint arrives.
+  // Writes an ordinary value in place of a blind one. It keeps the timestamp, so that a later blind
+  // value still wins when its hint arrives.
   void ConfirmValue(Element* element);
-  void ConfirmIncrement(const Element& element, const lattice::Sibling& blind);
-  // False: the element has no blind value, or has other parts that still count.
-  bool ConfirmValueInPlace(const Element& element);
   void MakeAddedBlind();
 
   void Begin(Type type);

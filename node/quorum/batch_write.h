@@ -5,12 +5,11 @@
 // A batch travels in several messages only if it exceeds kMessageBytesMax. A replica then counts
 // once it has acknowledged them all.
 //
-// A full disk cannot accept the pop of a move and refuse its push. In an eventually consistent
-// bucket, a command that deletes or overwrites more than 8 MiB of a collection without reading it
-// first empties those chunks in batches of about 8 MiB, because one huge batch would stall every
-// replica. A failure between such batches or messages is an unknown outcome. Hinted handoff and
-// repair copy single records, so a replica that missed a batch catches up key by key. Commands do
-// not see that, because they read from a quorum.
+// A full disk cannot accept the pop of a move and refuse its push. A failure between the messages
+// of a batch is an unknown outcome. A large delete leaves most chunks to later batches
+// (model/types/chunks/deleted_dots.h). Hinted handoff and repair copy single records, so a replica
+// that missed a batch catches up key by key. Commands do not see that, because they read from a
+// quorum.
 #pragma once
 
 #include <cstddef>

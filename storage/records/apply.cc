@@ -13,6 +13,7 @@
 #include "model/tables/item_edit.h"
 #include "model/tables/receipts.h"
 #include "model/types/chunks/chunk_edit.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
@@ -142,7 +143,16 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
 Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view stored) {
   Result<Record> record = remove.seen.has_value() ? DecodeRecord(stored) : DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
-  record->Delete(remove.seen.has_value() ? *remove.seen : record->context());
+  const lattice::CausalContext& seen = remove.seen.has_value() ? *remove.seen : record->context();
+  const unsigned levels = std::max(types::ChunkLevels(seen), types::ChunkLevels(record->context()));
+  // The key's leader deletes a large collection as a whole, and refuses to drop several values.
+  if (levels > 0 && std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
+    record = DecodeRecord(stored);
+    if (!record.has_value()) return std::unexpected(record.error());
+    record->Delete(types::ContextOfLevels(levels));
+  } else {
+    record->Delete(seen);
+  }
   return EncodeRecord(*record);
 }
 

@@ -34,6 +34,7 @@ eddy_library(eddy_sim
           checkers/redis/subscription_checker.cc
           redis/connection_faults.cc redis/connection_plan.cc
           bugs/move_bugs.cc bugs/read_run_bugs.cc
+          bugs/chunk_bugs.cc checkers/redis/removal_judge.cc
           checkers/redis/expiry_judge.cc checkers/redis/history_judge.cc checkers/redis/token_judge.cc checkers/redis/worker_judge.cc
           bugs/leader_bugs.cc bugs/log_bugs.cc bugs/region_bugs.cc checkers/region_judge.cc regions/region_plan.cc regions/region_world.cc
           checkers/home_judge.cc checkers/renewal_judge.cc regions/region_return.cc regions/region_schedules.cc

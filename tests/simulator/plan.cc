@@ -453,8 +453,12 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
   // So that the sets that clients make lie in several records.
   plan.node.chunks.elements = 4;
-  // So that short lists and streams are trimmed by clearings too.
-  if (plan.seed % 3 == 1) plan.node.chunks.deleted_directly_max = 0;
+  // So that short lists and streams are trimmed by clearings too, and deletes take several batches.
+  if (plan.seed % 3 == 1) {
+    plan.node.chunks.deleted_directly_max = 0;
+    plan.node.chunks.cleared_bytes_max = 100;
+    plan.node.chunks.swept_chunks_max = 1;
+  }
   // And that a turn has no room for all commands on one.
   if (options.seed % 11 < 5) plan.node.chunks.reach_bytes = 0;
   // So that score orders are built, and commands on several elements run, in slices.

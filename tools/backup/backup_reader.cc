@@ -194,6 +194,7 @@ std::optional<BackupRecord> BackupReader::Read() {
       Flaw(fmt::format("key {} of bucket {}", DescribeKey(named->key), Quoted(named->bucket)),
            record.error().text);
     } else if (!record->empty()) {
+      LeaveOutDeleted(key, &*record);
       return BackupRecord{.key = std::move(key),
                           .record = storage::WithoutGeneration(*std::move(record)),
                           .voted = storage::IsVoted(joined)};
@@ -208,6 +209,15 @@ Status BackupReader::TakeLog(const std::string& key, lattice::Record* record) {
     logged_.emplace(storage::KeyOfChunk(key, chunk), change);
   }
   return {};
+}
+
+void BackupReader::LeaveOutDeleted(const std::string& key, lattice::Record* record) {
+  if (!deleted_.empty() && storage::IsChunkOf(key, deleted_key_)) {
+    deleted_.RemoveFrom(record);
+    return;
+  }
+  deleted_ = types::DeletedDots::NotedIn(record->context());
+  if (!deleted_.empty()) deleted_key_ = key;
 }
 
 void BackupReader::JoinRow(size_t directory, std::string row, std::string* joined) {

@@ -6,7 +6,8 @@
 // transaction has locked gets its new value if the backup records the transaction as committed, and
 // its old value otherwise. The transactions' own records are left out. The log of a large
 // collection (storage/features/voted/chunk_log.h) is applied to its chunks. A record that a
-// clearing has deleted (storage/features/log/clearings.h) is read as its tombstone.
+// clearing has deleted (storage/features/log/clearings.h) is read as its tombstone. A chunk is read
+// without what a large delete has removed (model/types/chunks/deleted_dots.h).
 //
 // Reads page by page, and changes nothing. One thread.
 #pragma once
@@ -25,6 +26,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "model/record/record.h"
+#include "model/types/chunks/deleted_dots.h"
 #include "storage/engine.h"
 #include "storage/features/log/clearings.h"
 #include "storage/store.h"
@@ -89,6 +91,7 @@ class BackupReader {
   std::optional<BackupRecord> Read();
   // Takes the log out of a key's own record, for the chunks that follow.
   Status TakeLog(const std::string& key, lattice::Record* record);
+  void LeaveOutDeleted(const std::string& key, lattice::Record* record);
   // Joins one directory's row into `*joined`; both are encoded.
   void JoinRow(size_t directory, std::string row, std::string* joined);
   void TakeDatabaseLogs(const std::string& from);
@@ -103,6 +106,8 @@ class BackupReader {
   std::vector<Source> sources_;
   std::optional<BackupRecord> next_;
   std::map<std::string, std::string> logged_;  // changes of chunks that are still to come, by key
+  std::string deleted_key_;                    // the last key whose own record notes a large delete
+  types::DeletedDots deleted_;
   std::set<std::string> keys_in_logs_;
   std::map<std::string, storage::Clearings, std::less<>> clearings_;  // by database
   std::map<std::string, bool, std::less<>> verdicts_;                 // a cache, by transaction

@@ -172,6 +172,7 @@ std::set<std::string> ChunkBook::OverlappingPending() const {
 void ChunkBook::TakeBack() {
   // A count that has not ended may have deferred some chunks.
   ordered_ ? order_.TakeBack() : order_.Clear();
+  doubled_.TakeBack();
   state_ = kept_state_;
   pending_settled_ = kept_pending_settled_;
   if (foreign_) foreign_->are_counted = false;

@@ -18,6 +18,8 @@
 #include "base/text/short_less.h"
 #include "base/time.h"
 #include "model/types/chunks/chunk_ranks.h"
+#include "model/types/chunks/deleted_dots.h"
+#include "model/types/chunks/doubled_elements.h"
 #include "model/types/contents.h"
 #include "model/types/structures/score_order.h"
 #include "model/vector_clock/dot.h"
@@ -81,6 +83,7 @@ class ChunkBook {
   void BecomeOrdered() {
     ordered_ = true;
     order_.Keep();
+    doubled_.SuspectAll();
   }
   void DropOrder() {
     ordered_ = false;
@@ -92,10 +95,15 @@ class ChunkBook {
   // About what it takes.
   size_t bytes() const {
     const size_t checked = checked_ ? checked_->size() * sizeof(lattice::Dot) : 0;
-    return 270 * (chunks_.size() + 1) + order_.bytes() + checked + (ranks_ ? ranks_->bytes() : 0);
+    return 270 * (chunks_.size() + 1) + 80 * unswept_.size() + order_.bytes() + checked +
+           doubled_.bytes() + (ranks_ ? ranks_->bytes() : 0);
   }
-  // Names of elements that lie in several chunks, as replicas that were apart have made them.
-  std::set<std::string>& doubled() { return doubled_; }
+  // It has counted the chunks without these dots.
+  DeletedDots& deleted() { return deleted_; }
+  // The chunks that still store some of them; all such chunks once it is whole.
+  std::set<std::string>& unswept() { return unswept_; }
+  // `chunks` and `totals` count these once for each record, and the order has them apart.
+  DoubledElements& doubled() { return doubled_; }
   // More of them whose names are not known yet: their fingerprints, by chunk.
   std::map<std::string, std::vector<uint32_t>>& suspects() { return suspects_; }
   // Those in which elements have expired since they were counted.
@@ -135,6 +143,7 @@ class ChunkBook {
     kept_state_ = state_;
     kept_pending_settled_ = pending_settled_;
     order_.Keep();
+    doubled_.Keep();
     if (foreign_ && std::exchange(foreign_->are_counted, false)) foreign_->chunks.clear();
   }
 
@@ -164,7 +173,9 @@ class ChunkBook {
   std::optional<ChunkRanks> ranks_;  // from the first PlaceOf on
   std::set<std::string> expiring_;   // those with elements that do
   WallTime expiry_noted_at_;
-  std::set<std::string> doubled_;
+  DeletedDots deleted_;
+  std::set<std::string> unswept_;
+  DoubledElements doubled_;
   std::map<std::string, std::vector<uint32_t>> suspects_;
   // Of a stream: those with entries that belong to a later chunk, which another replica began.
   std::set<std::string> overlapping_;

@@ -8,7 +8,6 @@
 #include "model/types/chunks/contents_change.h"
 #include "model/types/renewal.h"
 #include "model/types/structures/blind_additions.h"
-#include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/scores.h"
 
 namespace eddy::types {
@@ -47,13 +46,22 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   changed_ = true;
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
-  for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
+  const auto check_again = [this](const Sibling& sibling) {
+    if (book_ != nullptr && HasName(sibling) && book_->doubled().Find(NameIn(sibling)) != nullptr) {
+      book_->doubled().Suspect(NameIn(sibling));
+    }
+  };
+  for (const Sibling& sibling : changes.added) {
+    difference += FingerprintOf(sibling);
+    check_again(sibling);
+  }
   bool has_names = std::ranges::any_of(changes.added, HasName);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
     difference -= FingerprintOf(*place);
     has_names |= HasName(*place);
+    check_again(*place);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
   bytes_added_ += changes.bytes;
@@ -66,6 +74,8 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   for (const lattice::ExpiryChange& change : changes.expiry_changes) {
     record.ChangeExpiry(change);
     expiry_changes.push_back(change);
+    const auto place = std::ranges::lower_bound(record.siblings(), change.dot, {}, &Sibling::dot);
+    if (place != record.siblings().end()) check_again(*place);
   }
   if (!changes.confirmed.empty()) {
     ConfirmInPlace(changes.confirmed, &record);
@@ -94,14 +104,13 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   book_->Set(row->first, contents);
   if (!book_->ordered()) return;
   if (book_->order().size() == 0 && after.counts[Type::kSortedSet] == 0) return;
-  book_->order().Replace(
-      row->first, has_read_any ? ByScore(Elements(before, terms_.now)) : std::vector<Ranked>(),
-      ByScore(Elements(record, terms_.now)));
+  book_->order().Replace(row->first, has_read_any ? MembersOnlyIn(before) : std::vector<Ranked>(),
+                         MembersOnlyIn(record));
 }
 
 void ChunkedKey::ClearAll(std::span<const Dot> kept) {
   std::vector<Dot> dropped = DotsOf(root().record());
-  std::erase_if(dropped, [kept](const Dot& dot) { return std::ranges::count(kept, dot) > 0; });
+  std::erase_if(dropped, [kept](const Dot& dot) { return std::ranges::binary_search(kept, dot); });
   if (!dropped.empty()) Change(own_row(), {.dropped = std::move(dropped)});
   ClearChunks();
 }
@@ -126,6 +135,7 @@ void ChunkedKey::ClearChunks() {
     cleared_.insert(chunk);
     Book(chunk, {}, {});
   }
+  book_->doubled().Clear();
 }
 
 bool ChunkedKey::MoveElements() {
@@ -223,6 +233,8 @@ bool ChunkedKey::Scatter(Scattering* scattering, size_t elements) {
     if (scattering->has_pending_entries) std::ranges::sort(change.added, {}, &Sibling::dot);
     Change(row, std::move(change));
   }
+  // The command has read all parts of the elements that it has changed, so nothing is lacking.
+  if (changes.empty()) CheckDoubles();
   return changes.empty();
 }
 
@@ -241,9 +253,7 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
   if (!IsElement(added) || limits_.elements == 0) return own;
   if (IsStreamEntry(added.field)) return PlaceOfEntry(IdOfEntry(added.field), changes);
   if (IsPendingEntry(added.field)) return PlaceOfPending(added.field, changes);
-  if (IsStreamConsumer(added.field)) {
-    return is_moving_ ? RowOf(ChunkOfConsumer(NameIn(added))) : own;
-  }
+  if (IsStreamConsumer(added.field)) return PlaceOfConsumer(added, changes);
   if (!HasName(added)) {
     // Once a list has chunks, its commands read them anyway, and a full record only costs writes.
     const bool is_full = levels_ > 0 && own->second.contents.bytes >= kListRootBytes;
@@ -252,16 +262,13 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
     return RowOf(ChunkOfPosition(NameIn(added)));
   }
   const std::string_view name = NameIn(added);
-  const bool is_confirmed = added.chain != 0 && IsConfirmedIncrement(added.field, added.value);
-  // It follows the other parts of its element that this edit adds.
-  for (unsigned level = 0; level <= levels_ && is_confirmed; ++level) {
-    Rows::value_type* const row = level == 0 ? own : RowOf(ChunkOf(name, level));
-    const auto pending = changes.find(row);
-    if (pending == changes.end() || pending->second.added.empty()) continue;
-    if (pending->second.added.back().field == added.field) return row;
-  }
-  // It stays where it is.
-  for (unsigned level = 0; level <= levels_ && !cleared && !is_moving_; ++level) {
+  // It stays where it is, but a new value leaves an own record that blind additions have
+  // overfilled.
+  const bool leaves_own =
+      added.chain == 0 && !MayMove() &&
+      (own->second.contents.siblings > ChunkLimits::kOversizeFactor * limits_.elements ||
+       own->second.contents.bytes > ChunkLimits::kOversizeFactor * limits_.bytes());
+  for (unsigned level = leaves_own ? 1 : 0; level <= levels_ && !cleared && !is_moving_; ++level) {
     if (level == 0 && !root_index().names.HasHash(Hash64(name))) continue;
     const auto row = level == 0 ? rows_.begin() : rows_.find(ChunkOf(name, level));
     const auto is_same = [&](const Sibling& there) { return there.field == added.field; };

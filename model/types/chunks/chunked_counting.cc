@@ -38,7 +38,7 @@ std::vector<lattice::Dot> CheckedDotsOf(const lattice::Record& root) {
 
 bool ChunkedKey::MayRunUncounted(const Reach& reach) const {
   if (book_ == nullptr || book_->whole() || levels_ == 0 || lacking_.count) return false;
-  if (blind_siblings_ > 0) return false;
+  if (blind_siblings_ > 0 || discards_chunks_) return false;
   if (reach.kind != Reach::Kind::kNames || book_->uncounted_commands() >= kUncountedCommandsMax) {
     return false;
   }
@@ -55,6 +55,13 @@ bool ChunkedKey::MayRunUncounted(const Reach& reach) const {
 
 std::optional<std::string> ChunkedKey::RunUncounted(std::span<const std::string_view> words,
                                                     uint64_t random, std::vector<Seen> seen) {
+  // Only the index keeps track of an element that lies in several records.
+  for (auto part = seen.begin(); part != seen.end(); ++part) {
+    const auto is_apart = [&](const Seen& other) {
+      return other.row != part->row && other.sibling->field == part->sibling->field;
+    };
+    if (std::any_of(seen.begin(), part, is_apart)) return std::nullopt;
+  }
   View(std::move(seen));
   terms_.random = random;
   terms_.dots = DotsFor(words);
@@ -91,13 +98,13 @@ bool ChunkedKey::ExtendOrder(AtEnds missing) {
   if (!has_all) return false;
   for (const std::string& chunk : *chunks) {
     const lattice::Record& record = RowOf(chunk)->second.excerpt.ReadAll();
-    book_->order().Fill(chunk, ByScore(Elements(record, terms_.now)));
+    book_->order().Fill(chunk, MembersOnlyIn(record));
   }
   return true;
 }
 
 void ChunkedKey::Order(const lattice::Record& record) {
-  book_->order().Fill(lacking_.to_order, ByScore(Elements(record, terms_.now)));
+  book_->order().Fill(lacking_.to_order, MembersOnlyIn(record));
   lacking_.to_order = book_->order().FirstDeferred();
 }
 
@@ -150,6 +157,7 @@ void ChunkedKey::Counted() {
 }
 
 void ChunkedKey::CheckMergedElements() {
+  book_->doubled().SuspectChangedIn(root().record(), terms_.now);
   std::vector<lattice::Dot>* const checked = book_->checked();
   const std::vector<lattice::Sibling>& own = root().record().siblings();
   if (checked == nullptr || std::ranges::equal(own, *checked, {}, &lattice::Sibling::dot)) return;
@@ -158,7 +166,7 @@ void ChunkedKey::CheckMergedElements() {
         std::ranges::binary_search(*checked, sibling.dot)) {
       continue;
     }
-    if (book_->doubled().emplace(NameIn(sibling)).second) settled_ = false;
+    book_->doubled().Suspect(NameIn(sibling));
   }
   *checked = CheckedDotsOf(root().record());
 }
@@ -168,18 +176,17 @@ bool ChunkedKey::CountForeignChanges() {
   if (!std::exchange(checked_merges_, true)) CheckMergedElements();
   ChunkBook::ForeignChanges* const foreign = book_->foreign();
   if (foreign == nullptr) return true;
-  const size_t doubled = book_->doubled().size();
   const bool has_counts = foreign->are_counted || foreign->chunks.empty();
   const bool has_chunks = has_counts || HasAll(book_->ChunksToRefresh());
   if (has_chunks && !has_counts) {
     for (const std::string& chunk : foreign->chunks) {
       Recount(RowOf(chunk));
+      book_->doubled().SuspectIn(chunk);
       FindDuplicatesOf(chunk);
     }
     book_->NoteChange();
     foreign->are_counted = true;
   }
-  settled_ &= book_->doubled().size() == doubled;
   return has_chunks;
 }
 
@@ -197,7 +204,7 @@ void ChunkedKey::FindDuplicatesOf(const std::string& chunk) {
     if (row == rows_.end()) continue;
     for (const lattice::Sibling& sibling : row->second.excerpt.ReadAll().siblings()) {
       if (std::ranges::binary_search(fields, std::string_view(sibling.field))) {
-        book_->doubled().emplace(NameIn(sibling));
+        book_->doubled().Suspect(NameIn(sibling));
       }
     }
   }
@@ -210,7 +217,7 @@ bool ChunkedKey::NameSuspects() {
   for (const auto& [chunk, fingerprints] : std::exchange(book_->suspects(), {})) {
     for (const lattice::Sibling& sibling : RowOf(chunk)->second.excerpt.ReadAll().siblings()) {
       if (std::ranges::count(fingerprints, FingerprintOf(sibling.field)) > 0) {
-        book_->doubled().emplace(NameIn(sibling));
+        book_->doubled().Suspect(NameIn(sibling));
       }
     }
   }

@@ -47,6 +47,15 @@ size_t OrderBytesOf(const Contents& total) {
   return total.counts[Type::kSortedSet] * (ScoreOrder::kBytesPerMember + name_bytes);
 }
 
+// Whether a string has replaced the collection and has expired. Its chunks are emptied only after
+// such a write, and the leader may have crashed in between.
+bool HasExpiredInPlaceOfChunks(const Record& root, WallTime now) {
+  const auto has_field = [&](std::string_view field) {
+    return std::ranges::count(root.siblings(), field, &Sibling::field) > 0;
+  };
+  return has_field("") && !has_field(kExpiryField) && Elements(root, now).type() != Type::kString;
+}
+
 std::string RefusalOf(const std::string& why) { return ErrorReply("ERR " + why); }
 
 }  // namespace
@@ -59,7 +68,8 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
       marks_removals_(terms.marks_removals),
       levels_before_(ChunkLevels(root.context())),
       levels_(levels_before_),
-      blind_siblings_(static_cast<size_t>(std::ranges::count_if(root.siblings(), IsBlind))) {
+      blind_siblings_(static_cast<size_t>(std::ranges::count_if(root.siblings(), IsBlind))),
+      discards_chunks_(levels_ > 0 && HasExpiredInPlaceOfChunks(root, terms.now)) {
   terms_.MakeProvisional(Random(terms.random).NextId<ActorId>());
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
@@ -109,6 +119,8 @@ Contents ChunkedKey::Total() const {
     return total;
   }
   total.Add(book_->totals());
+  if (!book_->doubled().empty())
+    total.Subtract({.counts = book_->doubled().surplus(), .written_at = {}});
   total.state = root().contents.state + book_->state();
   total.written_at = std::max(total.written_at, book_->totals().written_at);
   return total;
@@ -165,10 +177,11 @@ bool ChunkedKey::HasCounts() {
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
     Rows::value_type* const row = Need(chunk);
     if (row != nullptr) Recount(row);
+    book_->doubled().SuspectIn(chunk);
     has = has && row != nullptr;
   }
-  has = CountForeignChanges() && has && NameSuspects() && ConfirmBlindAdditions() && Settle() &&
-        SettlePending();
+  has = CountForeignChanges() && has && NameSuspects() && ConfirmBlindAdditions() &&
+        CheckDoubles() && SettlePending();
   reached_ = by_commands;
   return has;
 }
@@ -182,7 +195,7 @@ void ChunkedKey::Book(const std::string& chunk, const Record& record, const Cont
   book_->Set(chunk, contents);
   if (!book_->ordered()) return;
   if (contents.counts[Type::kSortedSet] == 0) return book_->order().Set(chunk, {});
-  book_->order().Set(chunk, ByScore(Elements(record, terms_.now)));
+  book_->order().Set(chunk, MembersOnlyIn(record));
 }
 
 void ChunkedKey::Recount(Rows::value_type* row) {
@@ -219,6 +232,7 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt&& record, const 
   if (awaits_dump_) PrepareDump(chunk, excerpt);
   if (book_->whole() && indexed == nullptr) {
     if (book_->foreign() != nullptr) book_->NoteForeignChange(chunk);
+    book_->doubled().SuspectIn(chunk);
     dump_.may_have_duplicates = true;
   }
   // Mostly it is as this node has left it.
@@ -233,6 +247,11 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt&& record, const 
 bool ChunkedKey::Grows(std::string_view command) {
   const Command* const row = FindCommand(command);
   return row != nullptr && row->growth.adds_elements;
+}
+
+bool ChunkedKey::IsOfStreams(std::string_view command) {
+  const Command* const row = FindCommand(command);
+  return row != nullptr && row->group == "stream";
 }
 
 void ChunkedKey::Suspect() {
@@ -308,7 +327,9 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
       book_ != nullptr && book_->chunks().empty()) {
     reach = ReachInOwnRecord(words, total);
   }
-  if (book_ == nullptr && (reach.kind != Reach::Kind::kNames || blind_siblings_ > 0)) {
+  // Without the key's queue, the chunks of several elements could be read before and after a write.
+  const bool is_of_one = reach.kind == Reach::Kind::kNames && reach.names.size() <= 1;
+  if (book_ == nullptr && (!is_of_one || blind_siblings_ > 0 || discards_chunks_)) {
     return std::nullopt;
   }
   Matches matches;
@@ -392,7 +413,7 @@ void ChunkedKey::FinishInSlices(Elements* key) {
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
                                                   uint64_t random) {
   if (!root_index().is_ordered || !book_->order().Holds("")) {
-    book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
+    book_->order().Set("", MembersOnlyIn(root().record()));
     root_index_->is_ordered = true;
   }
   OrderedKey ordered{book_->order()};
@@ -465,48 +486,18 @@ bool ChunkedKey::ConfirmBlindAdditions() {
       levels_ == 0 && (limits_.elements == 0 || blind_siblings_ <= limits_.elements);
   if (blind_siblings_ == 0 || is_small) return true;
   std::vector<std::string_view> names;
-  size_t bytes = root().contents.bytes;
   for (const Sibling& sibling : root().record().siblings()) {
-    if (!IsBlind(sibling)) continue;
-    names.push_back(NameIn(sibling));
-    bytes += BytesOf(sibling);
+    if (IsBlind(sibling)) names.push_back(NameIn(sibling));
   }
-  // A moved value survives a concurrent removal, but each command pays for a large own record.
-  const bool has_room =
-      root().contents.siblings + names.size() <= ChunkLimits::kOversizeFactor * limits_.elements &&
-      bytes <= ChunkLimits::kOversizeFactor * limits_.bytes();
   std::vector<Seen> seen;
   if (!GatherNames(names, &seen)) return false;
   View(std::move(seen));
-  terms_.dots = names.size() + 1;
+  terms_.dots = 1;
   Elements key(view_, terms_, beyond_);
   blind_siblings_ = 0;
   if (key.type() == Type::kNone || key.type() == Type::kString) return true;
-  key.ConfirmBlindAdditions(/*keeps_dots=*/has_room);
-  Finish(&key);
-  return true;
-}
-
-bool ChunkedKey::Settle() {
-  const std::set<std::string>& doubled = book_->doubled();
-  if (settled_ || doubled.empty()) return true;
-  const std::vector<std::string_view> names(doubled.begin(), doubled.end());
-  std::vector<Seen> seen;
-  if (!GatherNames(names, &seen)) return false;
-  // Fingerprints can be equal by chance.
-  std::map<std::string_view, std::set<const Rows::value_type*>> rows_of;
-  for (const Seen& one : seen) rows_of[NameIn(*one.sibling)].insert(one.row);
-  View(std::move(seen));
-  terms_.dots = names.size() + 1;
-  Elements key(view_, terms_, beyond_);
-  for (const std::string_view name : names) {
-    const Elements::Element* const element = key.Find(name);
-    if (element == nullptr || key.type() == Type::kString || rows_of[name].size() < 2) continue;
-    const std::string value =
-        key.type() == Type::kSortedSet ? EncodeScore(element->score) : std::string(element->value);
-    key.Set(key.type(), name, value, element->expires_at);
-  }
-  settled_ = true;
+  for (const std::string_view name : names) book_->doubled().Suspect(name);
+  key.ConfirmBlindAdditions();
   Finish(&key);
   return true;
 }

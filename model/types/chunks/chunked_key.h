@@ -5,7 +5,7 @@
 //
 //   Run(command) ── nullopt: something is lacking ──▶ Add, or Count and Counted ──▶ Run again
 //        │
-//   Cleared(): what else went with a collection that has ended: to be emptied before
+//   cleared(): what else went with a collection that has ended: to be emptied too
 //   Edits():   the rest is written
 #pragma once
 
@@ -46,8 +46,8 @@ class ChunkedKey {
   // A command that looks at all elements is refused where they are more than a client is shown.
   static constexpr size_t kWholeBytesMax = kRecordBytesMax;
 
-  // Borrows the book, which is that of this key; null: it looks at elements by name, and at nothing
-  // else. `terms`: as for an Overlay: dots that nobody sees.
+  // Borrows the book, which is that of this key; null: it looks at one element by name, and at
+  // nothing else. `terms`: as for an Overlay: dots that nobody sees.
   ChunkedKey(lattice::Record root, ChunkBook* book, const ChunkLimits& limits,
              const EditTerms& terms);
   ChunkedKey(ChunkedKey&&) = default;
@@ -85,6 +85,7 @@ class ChunkedKey {
   void DiscardChunks() { discards_chunks_ = true; }
   // Whether a command can make a collection so large that it gets chunks.
   static bool Grows(std::string_view command);
+  static bool IsOfStreams(std::string_view command);
   // The chunks that this command names are noted as lacking, as far as they are and `reached` stays
   // within the limit.
   void Foresee(std::span<const std::string_view> words);
@@ -255,6 +256,20 @@ class ChunkedKey {
   void CheckMergedElements();
   void FindDuplicatesOf(const std::string& chunk);
 
+  // --- Elements that lie in several records (chunked_doubles.cc).
+
+  // Brings the book's doubled elements up to date. False: something is lacking.
+  bool CheckDoubles();
+  // Both take all siblings of one name, by dot.
+  std::optional<DoubledElements::Element> DoubledOf(std::span<const Seen> parts) const;
+  void DropOutlivingParts(std::span<const Seen> parts, ChangesOf* changes) const;
+  // `rows`: those that hold the checked names of these branches.
+  void ReorderDoubles(std::span<Rows::value_type* const> rows, const std::set<uint32_t>& branches);
+  // What the score order has under this record's name.
+  std::vector<Ranked> MembersOnlyIn(const lattice::Record& record) const;
+  // Completes the elements of which `seen` has a part. Requires that its rows are whole.
+  bool GatherOtherParts(std::vector<Seen>* seen);
+
   // --- What a command sees (chunked_view.cc).
 
   // The elements that a command reaches for; false: something is lacking.
@@ -269,12 +284,18 @@ class ChunkedKey {
   bool GatherAll(std::vector<Seen>* seen);
   bool GatherFewNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
+  static void GatherNamesIn(std::span<Rows::value_type* const> rows,
+                            std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
   static void KeepEnds(size_t left, size_t right, std::vector<Seen>* list);
   // Keeps the stretch and the neighbours that LSET needs. Returns how many before it are left out.
   static size_t KeepStretch(size_t first, size_t count, std::vector<Seen>* list);
   bool GatherStretch(size_t first, size_t count, std::vector<Seen>* seen);
   bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
+  // The elements of this type with these ranks, which count the records one after the other.
+  // Returns how many ranks were void, as a doubled element has only one that counts.
+  std::optional<size_t> GatherDrawn(Type type, std::span<const uint64_t> ranks,
+                                    std::vector<Seen>* seen);
   bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);
   template <class Wanted>
   bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
@@ -299,6 +320,7 @@ class ChunkedKey {
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
   void GatherLastEntry(std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  Rows::value_type* PlaceOfConsumer(const lattice::Sibling& added, const ChangesOf& changes);
   // Moves the consumers to chunks if the key's own record has too many. Each returns with its next
   // command, so only the idle ones stay there. False: something is lacking.
   bool MoveConsumers();
@@ -320,8 +342,6 @@ class ChunkedKey {
   void Finish(Elements* key);
   // Likewise, but very many changes are left for RunSlice. Until then the view must stay.
   void FinishInSlices(Elements* key);
-  // One element that several rows hold, as replicas that were apart have made it, is in one again.
-  bool Settle();
   // Makes ordinary elements of the blind additions (model/types/structures/blind_additions.h),
   // which the index and the order know nothing of. False: something is lacking.
   bool ConfirmBlindAdditions();
@@ -365,9 +385,12 @@ class ChunkedKey {
   Scattering BeginScatter(Elements* key);
   // Handles about so many elements. True: the rows have all changes.
   bool Scatter(Scattering* scattering, size_t elements);
-  // `kept`: siblings of the key's own record.
+  // `kept`: siblings of the key's own record, ascending.
   void ClearAll(std::span<const lattice::Dot> kept = {});
   void ClearChunks();
+  // Whether elements may get new dots that no client has asked for. Where another leader can remove
+  // an element meanwhile, the copy would bring it back.
+  bool MayMove() const { return !terms_.writes_notes; }
   // In a linearizable bucket: moves some elements to chunks if the key's own record has far too
   // many, as it may after an upgrade from 0.1. False: a chunk has to be fetched first.
   bool MoveElements();
@@ -398,7 +421,6 @@ class ChunkedKey {
   std::optional<DuplicateFinder> duplicates_;  // while chunks are counted
   bool changed_uncounted_ = false;
   bool checked_merges_ = false;
-  bool settled_ = false;
   bool moved_pending_ = false;
   bool moved_consumers_ = false;
   bool moved_elements_ = false;

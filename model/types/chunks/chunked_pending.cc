@@ -107,8 +107,7 @@ bool ChunkedKey::SettlePending() {
 }
 
 bool ChunkedKey::MovePending() {
-  if (book_ == nullptr || !ChunksPending() || limits_.elements == 0) return true;
-  // Replicas that were apart have each filled it, which is no reason to move any.
+  if (book_ == nullptr || !MayMove() || !ChunksPending() || limits_.elements == 0) return true;
   if (moved_pending_ || root().contents.pending.total() <= size_t{3} * limits_.elements)
     return true;
   std::vector<Seen> own = PendingIn({});

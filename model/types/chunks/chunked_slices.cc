@@ -81,7 +81,7 @@ bool ChunkedKey::MayDumpByChunks(const Contents& total) {
   const Type type = ShownOf(total.counts);
   // A larger reply may have to be refused.
   if (!CanBeSliced(type) || !ExceedsSlice(total.counts[type]) || HasSeveralTypes(total.counts) ||
-      dump_.may_have_duplicates || total.bytes > kWholeBytesMax / 2) {
+      dump_.may_have_duplicates || !book_->doubled().empty() || total.bytes > kWholeBytesMax / 2) {
     return false;
   }
   View({});

@@ -165,10 +165,26 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfEntry(StreamId id, const Change
   return RowOf(fresh);
 }
 
+ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfConsumer(const lattice::Sibling& added,
+                                                          const ChangesOf& changes) {
+  if (is_moving_) return RowOf(ChunkOfConsumer(NameIn(added)));
+  if (MayMove() || !limits_.chunks_consumers) return own_row();
+  size_t consumers = 0;
+  for (const Seen& one : root_index().others) {
+    if (one.sibling->field == added.field) return own_row();
+    if (IsStreamConsumer(one.sibling->field)) ++consumers;
+  }
+  // The command has not found it there, and so has read its chunk.
+  const size_t others = root().contents.siblings - consumers;
+  if (HasRoom(*own_row(), others + limits_.elements, changes)) return own_row();
+  levels_ = std::max(levels_, 1U);
+  return RowOf(ChunkOfConsumer(NameIn(added)));
+}
+
 bool ChunkedKey::MoveConsumers() {
   constexpr size_t kConsumersMovedMax = 8192;  // in one turn
-  if (book_ == nullptr || !limits_.chunks_consumers || limits_.elements == 0 || moved_consumers_ ||
-      root().contents.siblings <= limits_.elements) {
+  if (book_ == nullptr || !MayMove() || !limits_.chunks_consumers || limits_.elements == 0 ||
+      moved_consumers_ || root().contents.siblings <= limits_.elements) {
     return true;
   }
   std::vector<std::string_view> names;

@@ -173,6 +173,12 @@ bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vecto
   std::vector<Rows::value_type*> rows = {own_row()};
   for (const std::string& chunk : ChunksOfNames(names, levels_)) rows.push_back(Need(chunk));
   if (std::ranges::count(rows, nullptr) > 0) return false;
+  GatherNamesIn(rows, names, seen);
+  return true;
+}
+
+void ChunkedKey::GatherNamesIn(std::span<Rows::value_type* const> rows,
+                               std::span<const std::string_view> names, std::vector<Seen>* seen) {
   const NamedElements named(names);
   for (Rows::value_type* const row : rows) {
     row->second.excerpt.Read(
@@ -181,7 +187,6 @@ bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vecto
       if (HasName(sibling) && named.contains(NameIn(sibling))) seen->push_back({&sibling, row});
     }
   }
-  return true;
 }
 
 void ChunkedKey::KeepEnds(size_t left, size_t right, std::vector<Seen>* list) {
@@ -341,9 +346,23 @@ bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* se
 bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen) {
   const Contents total = Total();
   const Type type = ShownOf(total.counts);
+  const size_t all = total.counts[type] + book_->doubled().surplus()[type];
   Random draws(random);
-  std::set<uint64_t> ranks;
-  while (ranks.size() < count) ranks.insert(draws.Below(total.counts[type]));
+  std::set<uint64_t> taken;
+  for (size_t missing = count; missing > 0 && taken.size() < all;) {
+    std::vector<uint64_t> ranks;
+    while (ranks.size() < missing && taken.size() < all) {
+      if (const uint64_t rank = draws.Below(all); taken.insert(rank).second) ranks.push_back(rank);
+    }
+    const auto void_ranks = GatherDrawn(type, ranks, seen);
+    if (!void_ranks) return false;
+    missing = *void_ranks;
+  }
+  return GatherOtherParts(seen);
+}
+
+std::optional<size_t> ChunkedKey::GatherDrawn(Type type, std::span<const uint64_t> ranks,
+                                              std::vector<Seen>* seen) {
   std::map<std::string, std::vector<size_t>> places;  // of those elements, by chunk
   const size_t in_root = root().contents.counts[type];
   for (const uint64_t rank : ranks) {
@@ -352,7 +371,8 @@ bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* se
     places[place.chunk].push_back(place.rank);
   }
   const auto chunks = std::views::keys(places);
-  if (!HasAll({chunks.begin(), chunks.end()})) return false;
+  if (!HasAll({chunks.begin(), chunks.end()})) return std::nullopt;
+  size_t void_ranks = 0;
   // These alone: a command that saw their neighbours would favour those of full records.
   for (const auto& [chunk, drawn] : places) {
     Rows::value_type* const row = RowOf(chunk);
@@ -362,13 +382,19 @@ bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* se
     std::set<std::string_view> names;
     for (const size_t place : drawn) {
       // The record of a key that has expired shows none.
-      if (place < all.size()) names.insert(all[place]->name);
+      if (place >= all.size()) continue;
+      const DoubledElements::Element* const doubled = book_->doubled().Find(all[place]->name);
+      if (doubled == nullptr || doubled->drawn_on == LevelOf(chunk)) {
+        names.insert(all[place]->name);
+      } else {
+        ++void_ranks;
+      }
     }
     for (const Sibling& sibling : record.siblings()) {
       if (HasName(sibling) && names.contains(NameIn(sibling))) seen->push_back({&sibling, row});
     }
   }
-  return true;
+  return void_ranks;
 }
 
 bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen) {
@@ -386,7 +412,7 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
     bytes += next->second.bytes;
     found += next->second.siblings;
   }
-  if (!GatherRows(chunks, cursor == 0, seen, IsElement)) return false;
+  if (!GatherRows(chunks, cursor == 0, seen, IsElement) || !GatherOtherParts(seen)) return false;
   if (!at_end()) next_page_ = CursorAt(next->first);
   return true;
 }

@@ -7,16 +7,17 @@
 //   of lists             64 neighbours share a chunk
 //   of streams           entries fill one chunk after the other, each named by its first id
 //   pending entries      likewise, in a series of chunks for each group
-//   idle consumers       the hash of their group and name picks one of 64 chunks
+//   consumers            the hash of their group and name picks one of 64 chunks
 //
 // Sorted sets lie as sets do, and have their order in memory
 // (model/types/structures/score_order.h).
 //
-// An element never moves: whoever looks for one reads the key's own record and its chunk on each
-// level. So no record's context ever says anything about another one's elements, records are joined
-// each for itself, and the collection is what all of them hold together. How many levels there are
-// stands in the context of the key's own record, as dots of an actor that is nobody: so it only
-// grows, whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
+// Only a client's write gives an element a new dot or another place, unless the key is
+// linearizable. Whoever looks for one reads the key's own record and its chunk on each level. So no
+// record's context ever says anything about another one's elements, records are joined each for
+// itself, and the collection is what all of them hold together. How many levels there are stands in
+// the context of the key's own record, as dots of an actor that is nobody: so it only grows,
+// whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
 #pragma once
 
 #include <algorithm>
@@ -55,7 +56,12 @@ struct ChunkLimits {
   bool trims_unread = false;
   // A database with a replicated log deletes more chunks than this without reading them.
   size_t deleted_directly_max = 16;
-  // Such a key takes no new elements once it has so many chunks: a delete names each in one vote.
+  // Emptying more of a collection in one batch would stall every replica for too long. The other
+  // chunks are swept later, so many at a time (model/types/chunks/deleted_dots.h).
+  size_t cleared_bytes_max = size_t{8} << 20;
+  size_t swept_chunks_max = 128;
+  // A key in a linearizable bucket takes no new elements once it has so many chunks: a delete names
+  // each in one vote.
   size_t linearizable_chunks_max = size_t{1} << 16;
   // A command on very many elements works on so many at a time; 0: on all at once.
   size_t slice_elements = 0;
@@ -82,6 +88,10 @@ lattice::CausalContext ContextOfLevels(unsigned levels);
 std::string ChunkOf(std::string_view element, unsigned level);
 // Those of all these elements on so many levels, each once, in order.
 std::vector<std::string> ChunksOfNames(std::span<const std::string_view> elements, unsigned levels);
+// Of such a chunk; 0 for the key's own record, whose name is empty.
+inline unsigned LevelOf(std::string_view chunk) {
+  return chunk.empty() ? 0 : static_cast<uint8_t>(chunk.front());
+}
 // The number of the first level's chunk that has the same elements as this one, or more.
 inline constexpr uint32_t kChunkBranches = 512;
 uint32_t BranchOf(std::string_view chunk);

@@ -1,8 +1,11 @@
 #include "model/types/chunks/view_marks.h"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <tuple>
+
+#include "model/types/structures/confirmed_increments.h"
 
 namespace eddy::types {
 
@@ -53,9 +56,13 @@ std::vector<lattice::Mark> MarksOfTotals(std::span<const lattice::Record* const>
   const auto has_marks = [](const lattice::Record* record) { return !record->marks().empty(); };
   if (std::ranges::none_of(records, has_marks)) return marks;
   std::vector<std::string_view> fields;
+  std::vector<std::string> twins;
   for (const lattice::Sibling& sibling : siblings) {
-    if (sibling.chain != 0) fields.emplace_back(sibling.field);
+    if (sibling.chain == 0) continue;
+    fields.emplace_back(sibling.field);
+    if (IsOfBlindChain(sibling)) twins.push_back(TwinOfField(sibling.field));
   }
+  fields.insert(fields.end(), twins.begin(), twins.end());
   std::ranges::sort(fields);
   for (const lattice::Record* record : records) {
     AppendMarksOfFields(record->marks(), fields, &marks);

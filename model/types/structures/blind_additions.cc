@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "model/types/string_notes.h"
+#include "model/types/structures/confirmed_increments.h"
 
 namespace eddy::types {
 
@@ -19,7 +20,8 @@ void ConfirmInPlace(std::span<const lattice::Dot> dots, lattice::Record* record)
     if (!IsBlind(blind) || !wanted.contains(blind.dot)) continue;
     context.Add({blind.dot.actor, blind.dot.counter - 1, blind.dot.counter});
     lattice::Sibling& ordinary = confirmed.emplace_back(blind);
-    // Both changes raise the sibling's rank in a join.
+    // Each change raises the sibling's rank in a join.
+    if (blind.chain != 0) ordinary.value = ConfirmedIncrement::Of(blind, record->marks()).Encode();
     ordinary.field.front() = OrdinaryTagOf(blind);
     ordinary.expires_at = lattice::Sibling::kNever;
   }

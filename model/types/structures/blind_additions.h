@@ -21,11 +21,10 @@
 //
 // The element lies in the key's own record, because fallback nodes cannot count the chunks of a
 // large collection. The key leader turns it into an ordinary element before its next command, so
-// the chunk index and the score order need not know of it. Two leaders can do that at once. A value
-// therefore keeps its record and its dot, because a copy with a new dot would survive the other
-// leader's removal. It is copied if it has increments, or if the record is oversized, which slows
-// every command. A copied increment still counts once
-// (model/types/structures/confirmed_increments.h).
+// the chunk index and the score order need not know of it. Two leaders can do that at once. It
+// therefore keeps its record and its dot, however large that record is, because a copy with a new
+// dot would survive the other leader's removal. It also stays if a later value hides it, because
+// the other leader may remove just that value.
 #pragma once
 
 #include <algorithm>
@@ -52,7 +51,7 @@ inline void MakeBlind(lattice::Sibling* element) {
   element->field.front() = static_cast<char>(element->field.front() - 'a' + 'A');
 }
 
-// Makes ordinary elements of the blind values with these dots, in the key's own record. They keep
+// Makes ordinary elements of the blind siblings with these dots, in the key's own record. They keep
 // their dots, and a join prefers the ordinary form. So two leaders that confirm one addition make
 // one sibling, which a removal by either ends. Skips any dot that is no blind sibling.
 void ConfirmInPlace(std::span<const lattice::Dot> dots, lattice::Record* record);

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/bytes.h"
+#include "model/types/structures/blind_additions.h"
 
 namespace eddy::types {
 
@@ -12,10 +13,12 @@ ConfirmedIncrement ConfirmedIncrement::Of(const lattice::Sibling& blind,
   ConfirmedIncrement increment{.actor = blind.dot.actor,
                                .chain = blind.chain,
                                .to = {blind.dot.counter, DecodeAmount(blind.value)}};
-  for (const lattice::Mark& mark :
-       std::ranges::equal_range(marks, blind.field, {}, &lattice::Mark::field)) {
-    if (mark.chain == blind.chain && mark.seen.actor == blind.dot.actor) {
-      increment.from = {mark.seen.counter, DecodeAmount(mark.total)};
+  for (const std::string& field : {blind.field, TwinOfField(blind.field)}) {
+    for (const auto& mark : std::ranges::equal_range(marks, field, {}, &lattice::Mark::field)) {
+      if (mark.chain == blind.chain && mark.seen.actor == blind.dot.actor &&
+          mark.seen.counter > increment.from.counter) {
+        increment.from = {mark.seen.counter, DecodeAmount(mark.total)};
+      }
     }
   }
   return increment;
@@ -38,6 +41,18 @@ std::string ConfirmedIncrement::Encode() const {
   AppendBytes(&value, EncodeAmount(from.total));
   AppendU64(&value, to.counter);
   return value;
+}
+
+bool IsOfBlindChain(const lattice::Sibling& total) {
+  if (!IsConfirmedIncrement(total.field, total.value)) return IsBlind(total);
+  const ConfirmedIncrement increment = ConfirmedIncrement::Decode(total.value);
+  return increment.actor == total.dot.actor && increment.to.counter == total.dot.counter;
+}
+
+std::string TwinOfField(std::string_view field) {
+  std::string twin(field);
+  twin.front() = static_cast<char>(twin.front() + (IsBlindField(field) ? 'a' - 'A' : 'A' - 'a'));
+  return twin;
 }
 
 Amount SumOfConfirmed(std::vector<ConfirmedIncrement> increments) {

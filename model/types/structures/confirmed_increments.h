@@ -1,7 +1,7 @@
-// Blind increments (model/types/structures/blind_additions.h) that a key leader has moved into
-// their element's own record. Two leaders can do that at once, each with the hints that it has. So
-// such a sibling names the part of the blind chain that it stands for, and each part counts once.
-// It is a running total that nobody continues.
+// Blind increments (model/types/structures/blind_additions.h) that a key leader has made ordinary
+// ones. Such a sibling is a running total that nobody continues, and names the part of the blind
+// chain that it stands for. It keeps its dot, so the chain's next blind total replaces it. Version
+// 0.6 made copies under new dots instead, perhaps on two leaders at once; each part counts once.
 #pragma once
 
 #include <cstdint>
@@ -28,20 +28,21 @@ struct ConfirmedIncrement {
   Point from = {};
   Point to = {};
 
-  // Requires a blind increment, and the marks of its record.
+  // Requires IsOfBlindChain, and the marks of its record. It begins where the chain was removed.
   static ConfirmedIncrement Of(const lattice::Sibling& blind, std::span<const lattice::Mark> marks);
   static ConfirmedIncrement Decode(std::string_view value);
   std::string Encode() const;
-
-  bool IsContinuedBy(const ConfirmedIncrement& next) const {
-    return actor == next.actor && chain == next.chain && to.counter == next.from.counter;
-  }
 };
 
 // Requires the field and the value of a running total.
 inline bool IsConfirmedIncrement(std::string_view field, std::string_view value) {
   return !field.empty() && !TailOfAmount(value).empty();
 }
+
+// Whether the running total is a blind one, or was confirmed under the same dot.
+bool IsOfBlindChain(const lattice::Sibling& total);
+// The blind form of an ordinary field, and the reverse. A chain's marks may have either.
+std::string TwinOfField(std::string_view field);
 
 // What the confirmed increments of one element add to it.
 Amount SumOfConfirmed(std::vector<ConfirmedIncrement> increments);

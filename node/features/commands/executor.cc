@@ -542,6 +542,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
   }
   if (run.stage != Run::Stage::kReading) collections_.PutBack(context, run);
   run.commit().QueueFollowUp(context, run);
+  if (!error) ChunkReader::ContinueSweeps(context, run);
   Release(context, run, false);
   for (Run::Request& request : run.requests) {
     if (run.stage == Run::Stage::kWriting) {

@@ -52,10 +52,15 @@ struct LargeKey {
   bool guesses = true;      // until this node's replica has lacked a chunk
   Records tombstones = {};  // what the chunks of an ended collection are to become
   std::string last_cleared = {};
-  // With a replicated log, from ChunkReader::ReadCleared on.
+  // From ChunkReader::ReadCleared on.
   std::optional<std::set<std::string>> to_read = {};
-  std::optional<storage::Clearing> clearing = {};  // deletes the other cleared chunks
-  bool written = false;                            // its changes are on their way
+  std::optional<storage::Clearing> clearing = {};  // of a log: deletes the other cleared chunks
+  // Of deletes that take several batches (model/types/chunks/deleted_dots.h).
+  types::DeletedDots unswept = {};         // by earlier ones: left out of every chunk that is read
+  types::DeletedDots deleted = {};         // by this run
+  std::set<std::string> may_defer = {};    // cleared chunks that get no edit
+  std::vector<std::string> deferred = {};  // of those: they get no tombstone in this run either
+  bool written = false;                    // its changes are on their way
   // It refuses clients (wire/restore_request.h).
   bool is_being_restored = false;
   // Of the commands in one types::kSeveral that have run so far.
@@ -128,6 +133,7 @@ class Run {
     bool taken_back = false;
     bool timed_out = false;  // a script has had its full time, so it must not run again
     bool partly_written = false;
+    bool sweeps = false;   // it empties chunks that a delete has left, or leaves some
     bool flushes = false;  // all keys are deleted before the changes
   };
 

@@ -92,6 +92,8 @@ enum class PlantedBug : uint16_t {
   kSessionForgotten,    // a node does not heed what a session has seen through others
   kChunksUnnoticed,     // a first owner keeps its counts when a hint or a repair brings it a chunk
   kSummarySkipped,      // a page of chunk summaries lacks its last
+  kTidyingCopies,       // a leader gives a new dot to an element that lies in two records
+  kDeleteInSteps,       // the first batch of a large delete does not note it
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -408,6 +410,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "session-forgotten",
                         "chunks-unnoticed",
                         "summary-skipped",
+                        "tidying-copies",
+                        "delete-in-steps",
                         "reserved-for-ever",
                         "digests-unheard",
                         "misfit-acked",
@@ -688,6 +692,8 @@ inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
                                                 PlantedBug::kReservedForEver,
                                                 PlantedBug::kResignationUntold,
                                                 PlantedBug::kAddSkipsPresent,
+                                                PlantedBug::kTidyingCopies,
+                                                PlantedBug::kDeleteInSteps,
                                                 PlantedBug::kReceiptsDropped,
                                                 PlantedBug::kRevocationUntold,
                                                 PlantedBug::kResendUnnamed,

@@ -17,6 +17,7 @@
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_patch.h"
+#include "tests/simulator/bugs/chunk_bugs.h"
 #include "tests/simulator/bugs/leader_bugs.h"
 #include "tests/simulator/bugs/log_bugs.h"
 #include "tests/simulator/node/sim_node.h"
@@ -149,6 +150,11 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         change.front() = 0;  // the levels come first
         edit->words = PackWords(std::vector<std::string_view>{(*words)[0], (*words)[1], change});
       }
+      return true;
+    case PlantedBug::kTidyingCopies:
+    case PlantedBug::kDeleteInSteps:
+      PlantInChunkEdit(
+          setting_.bug, [this](const std::string& key) { return RecordOf(key); }, &random_, verb);
       return true;
     case PlantedBug::kFlushDropped:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {

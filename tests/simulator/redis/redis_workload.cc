@@ -37,6 +37,9 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().redis->linearizable() && random_.Chance(1, 2)) judges_.push_back(MakeTokenJudge(this));
   if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));
   if (plan().seed % 3 == 0) judges_.push_back(MakeMemberJudge(this));
+  if (plan().seed % 3 == 1 && !plan().redis->linearizable() && plan().network.ordered) {
+    judges_.push_back(MakeRemovalJudge(this));
+  }
   if (plan().redis->cache) judges_.push_back(MakeCacheJudge(this));
   if (plan().redis->linearizable()) judges_.push_back(MakeRangeJudge(this));
   if (plan().redis->linearizable() && plan().redis->has_log && plan().seed % 2 == 0) {

@@ -20,6 +20,8 @@ enum class Rule : uint8_t {
   kWaiting,       // blocked clients are served soon, and in the order of their arrival
   kFeed,          // a change feed covers every change
   kAdditions,     // adding an existing member wins over a concurrent removal
+  kRemovals,      // a removed element does not return because a leader has looked at it
+  kDeletes,       // a large collection is deleted whole or not at all
   kEvictions,     // a cache fits its limit, and no older value of an evicted key returns
   kCounts,        // DBSIZE is exact at rest
   kChunks,        // a linearizable collection changes atomically, whichever chunks it lies in
@@ -29,10 +31,10 @@ enum class Rule : uint8_t {
   kTimeLimits,    // no request waits or runs for longer than docs/reference/limits.md says
   kMessages,      // a subscriber or tracking client gets everything in order, or is disconnected
 };
-inline constexpr size_t kRules = 19;
+inline constexpr size_t kRules = 21;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements", "batches",  "moves",  "refusals",    "order",     "overwrites", "linearizable",
-    "handover", "waiting",  "feed",   "additions",   "evictions", "counts",     "chunks",
-    "once",     "expiries", "tokens", "time-limits", "messages"};
+    "elements", "batches", "moves", "refusals",  "order",    "overwrites",  "linearizable",
+    "handover", "waiting", "feed",  "additions", "removals", "deletes",     "evictions",
+    "counts",   "chunks",  "once",  "expiries",  "tokens",   "time-limits", "messages"};
 
 }  // namespace eddy::sim

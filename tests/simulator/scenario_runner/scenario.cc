@@ -121,6 +121,9 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
     words.Need("most");
     scenario_.hint_bytes_max = words.TakeNumber("how many bytes", 0, 1 << 30);
     words.Need("bytes");
+  } else if (words.Accept("tiny")) {
+    words.Need("chunks");
+    scenario_.has_tiny_chunks = true;
   } else if (words.Accept("deadline")) {
     scenario_.deadline = words.TakeTime();
   } else if (words.Accept("operations")) {

@@ -10,6 +10,7 @@
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
 //           | "deadline" TIME | "operations at most" N       in flight on one node
+//           | "tiny chunks"                 of 4 elements; a delete empties one in each batch
 //           | "fails with" BUG..            planted bugs (planted_bug.h) that break this one
 //   step    = ["begin"] (request | redis) | "await" NAME | "retry" NAME "at" NODE
 //           | "partition" NODE.. "|" NODE.. ["|" NODE..].. | "cut" NODE.. "->" NODE.. | "heal"
@@ -274,6 +275,7 @@ struct Scenario {
   uint32_t zones = 1;
   bool joining_by_order = false;
   bool omits_link_reports = false;
+  bool has_tiny_chunks = false;
   std::vector<BucketPlan> buckets;  // at least one
   std::vector<Placement> placements;
   Duration anti_entropy_period{};  // zero: never

@@ -49,6 +49,9 @@ Plan PlanOf(const Scenario& scenario, uint64_t seed) {
   plan.node.tree_age_max = Duration{};
   if (scenario.deadline) plan.node.deadline_default = *scenario.deadline;
   if (scenario.operations_max) plan.node.operations_max = *scenario.operations_max;
+  if (scenario.has_tiny_chunks) {
+    plan.node.chunks = {.elements = 4, .cleared_bytes_max = 100, .swept_chunks_max = 1};
+  }
   plan.codec = true;  // no message is larger than a real one can be
   plan.buckets = scenario.buckets;
   plan.replicas_change = std::ranges::any_of(scenario.steps, [](const Step& step) {

@@ -8,6 +8,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/chunks/chunks.h"
+#include "model/types/chunks/deleted_dots.h"
 #include "model/types/verdict.h"
 #include "ring/token.h"
 #include "storage/features/log/clearings.h"
@@ -75,6 +77,36 @@ Record Value(uint64_t counter) {
   Record record;
   record.Put({}, {.dot = {{1, 1}, counter}, .timestamp = {}, .value = "v"}, {});
   return record;
+}
+
+TEST(BackupReader, LeavesOutWhatALargeDeleteHasNotSweptYet) {
+  Record chunk;
+  chunk.Edit({.actor = {1, 1}, .history = {}}, {},
+             {{.dot = {{1, 1}, 1}, .timestamp = {}, .value = {}, .field = "sold"},
+              {.dot = {{1, 1}, 2}, .timestamp = {}, .value = {}, .field = "snew"}});
+  types::DeletedDots deleted;
+  deleted.Add({{1, 1}, 1});
+  Record replaced;
+  replaced.Delete(deleted.NoteOfDelete());
+  auto engine = std::make_unique<storage::MemoryEngine>();
+  const auto put = [&](const std::string& place, const Record& record) {
+    std::string row = storage::EncodeRecord(record);
+    storage::SealRecord(place, 0, &row);
+    ASSERT_TRUE(engine->Write({{Space::kData, place, row}}, storage::Logging::kLogged));
+  };
+  put(KeyOf("replaced"), replaced);
+  for (const char* const key : {"a", "b", "c", "replaced"}) {
+    put(storage::KeyOfChunk(KeyOf(key), types::ChunkOf("", 1)), chunk);
+  }
+  std::vector<BackupReader::Directory> directories;
+  directories.push_back({.name = "n", .engine = std::move(engine)});
+  auto reader = BackupReader::Open(std::move(directories), storage::FirstKeyOf(0));
+  std::map<std::string, size_t> elements;
+  while (const auto next = reader->Next()) {
+    elements[std::string(storage::DecodeKey(next->key)->key)] += next->record.siblings().size();
+  }
+  EXPECT_EQ(elements,
+            (std::map<std::string, size_t>{{"a", 2}, {"b", 2}, {"c", 2}, {"replaced", 1}}));
 }
 
 // Two nodes with rows of linearizable buckets.

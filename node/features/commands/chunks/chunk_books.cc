@@ -114,6 +114,11 @@ void ChunkBooks::DoubtAllOf(std::string_view bucket) {
   for (auto& [key, entry] : entries_) entry.doubted |= storage::BucketIn(key) == bucket;
 }
 
+void ChunkBooks::NoteDeleted(const std::string& key, const types::DeletedDots& unswept) {
+  const auto known = entries_.find(key);
+  if (known != entries_.end()) known->second.doubted |= known->second.book->deleted() != unswept;
+}
+
 void ChunkBooks::NoteEmpty(const std::string& key) {
   const auto known = entries_.find(key);
   if (known == entries_.end()) return;

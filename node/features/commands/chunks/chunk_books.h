@@ -39,6 +39,8 @@ class ChunkBooks {
   // A chunk is not as it was booked: who takes it next begins anew.
   void Doubt(const std::string& key);
   void DoubtAllOf(std::string_view bucket);
+  // Doubts a book that has counted the chunks without other dots than these.
+  void NoteDeleted(const std::string& key, const types::DeletedDots& unswept);
   // Doubts a book that has any chunks.
   void NoteEmpty(const std::string& key);
   // Another node's write has changed the chunk with this record key. A book that follows other

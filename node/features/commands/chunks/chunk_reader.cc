@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -78,6 +79,34 @@ void OrderChunksOf(const ChunkPage& page, types::ChunkedKey* chunked) {
   }
 }
 
+// A size limit counts chunks until they are swept, and would evict or refuse keys for them.
+bool HasSizeLimit(const Services& node, const Run& run) {
+  return node.buckets.Find(run.coordination().bucket).bytes_max > 0;
+}
+
+bool TendsItsKey(const Run& run) {
+  return std::ranges::any_of(run.requests, [](const Run::Request& one) { return one.edit.tends; });
+}
+
+// Takes what earlier deletes have removed out of the chunk's encoded record. False: it had none.
+bool LeaveOutDeleted(const std::string& chunk, std::string* encoded, LargeKey* large) {
+  if (large->unswept.empty()) return false;
+  auto record = storage::DecodeRecord(*encoded);
+  if (!record || !large->unswept.RemoveFrom(&*record)) return false;
+  *encoded = storage::EncodeRecord(*record);
+  if (large->book != nullptr) large->book->unswept().insert(chunk);
+  return true;
+}
+
+// The store joins the base of an edit to what it holds, so the notes need no edit of their own.
+void AddNotesTo(Run::Key* key, const lattice::CausalContext& notes,
+                std::vector<types::ChunkedKey::Edit>* edits) {
+  lattice::Record own = *storage::DecodeRecord(key->opened.record);
+  own.Join(*lattice::Record::FromParts(notes, {}));
+  key->opened.record = storage::EncodeRecord(own);
+  if (edits->empty() || !edits->front().chunk.empty()) edits->emplace(edits->begin());
+}
+
 // Takes their records out of the page. A chunk that is in no page does not exist.
 void AddLackingChunksOf(ChunkPage* page, LargeKey* large) {
   types::ChunkedKey& chunked = *large->chunked;
@@ -113,8 +142,12 @@ bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::E
   const bool has_elements = storage::HasFields(record);
   size_t elements = has_elements ? storage::SiblingsIn(record) : 0;
   bool grows = false;
+  const bool is_full = elements > limits.elements;
   for (const EditQueue::Edit& edit : edits) {
     if (edit.look) continue;
+    // A new consumer must go to a chunk at once, because it may not be moved there later.
+    grows |= is_full && !edit.coordination.linearizable() &&
+             types::ChunkedKey::IsOfStreams(edit.words.unpacked().front());
     grows |= types::ChunkedKey::Grows(edit.words.unpacked().front());
     elements += types::DotsFor(edit.words.unpacked());
   }
@@ -148,17 +181,19 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     CHECK(log.has_value());
     large.log = *std::move(log);
     large.version = storage::ChunksVersionIn(key->opened.record);
+  } else {
+    large.unswept = types::DeletedDots::UnsweptIn(root->context(), node_.topology.region().value);
   }
   if (is_new && linearizable) {
     large.book = indexes_.TakeVersion(key->key, large.version);
   } else if (is_new && key->held) {
-    const std::string& bucket = run.coordination().bucket;
     std::optional<ring::RegionId> region;
-    if (node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket)))
-      region = node_.topology.region();
+    if (RunsInSeveralRegions(run)) region = node_.topology.region();
+    indexes_.NoteDeleted(key->key, large.unswept);
     // A clearing empties a key without a change of its chunks.
     if (run.coordination().logged && root->siblings().empty()) indexes_.NoteEmpty(key->key);
     large.book = indexes_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
+    large.book->deleted() = large.unswept;
   } else if (large.book != nullptr) {
     large.book->TakeBack();
   }
@@ -196,8 +231,12 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
   }
   if (large.book != nullptr) large.book->Keep();
-  const auto tends = [](const Run::Request& request) { return request.edit.tends; };
-  if (!linearizable && std::ranges::any_of(run.requests, tends)) large.chunked->Suspect();
+  if (!linearizable && TendsItsKey(run)) large.chunked->Suspect();
+}
+
+bool ChunkReader::RunsInSeveralRegions(const Run& run) const {
+  const std::string& bucket = run.coordination().bucket;
+  return node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket));
 }
 
 bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const {
@@ -263,7 +302,7 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   LargeKey& large = *key.large;
   const storage::Clearings& open = node_.logs.Of(run.coordination().bucket).clearings();
   const std::set<std::string>& cleared = large.chunked->cleared();
-  std::set<std::string>& to_read = large.to_read.emplace();
+  std::set<std::string>& to_read = *large.to_read;
   if (cleared.empty() && !open.CoverChunksOf(key.key)) return;
   const std::set<std::string> edited = large.chunked->EditedChunks();
   // A write must replace the deleted values in its chunk, or they get its generation.
@@ -275,10 +314,8 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   const bool spares_live_chunks =
       std::all_of(live.lower_bound(*cleared.begin()), live.upper_bound(*cleared.rbegin()),
                   [&](const auto& chunk) { return edited.contains(chunk.first); });
-  // A size limit counts chunks until they are swept, and would evict or refuse keys for them.
-  const bool has_size_limit = node_.buckets.Find(run.coordination().bucket).bytes_max > 0;
   if (cleared.size() > node_.options.chunks.deleted_directly_max && spares_live_chunks &&
-      !has_size_limit && node_.MayClear(run.coordination()) && !open.is_full()) {
+      !HasSizeLimit(node_, run) && node_.MayClear(run.coordination()) && !open.is_full()) {
     large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
                                        .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
   } else {
@@ -286,14 +323,41 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   }
 }
 
+void ChunkReader::PlanReads(const OpContext& context, Run& run, const Run::Key& key) const {
+  LargeKey& large = *key.large;
+  const std::set<std::string>& cleared = large.chunked->cleared();
+  std::set<std::string>& to_read = large.to_read.emplace();
+  if (run.coordination().logged) {
+    PlanClearing(run, key);
+  } else {
+    to_read = cleared;
+  }
+  if (!run.coordination().linearizable() && context.is_upgraded() && !cleared.empty()) {
+    large.may_defer = cleared;
+    for (const std::string& chunk : large.chunked->EditedChunks()) large.may_defer.erase(chunk);
+  }
+  if (large.book == nullptr || large.book->unswept().empty()) return;
+  const std::set<std::string>& unswept = large.book->unswept();
+  // Otherwise the deleted elements would travel with the chunk's new ones.
+  for (const std::string& chunk : large.chunked->EditedChunks()) {
+    if (unswept.contains(chunk) && !large.records.contains(chunk)) to_read.insert(chunk);
+  }
+  if (TendsItsKey(run)) {
+    size_t left = node_.options.chunks.swept_chunks_max;
+    for (auto chunk = unswept.begin(); chunk != unswept.end() && left > 0; ++chunk, --left) {
+      to_read.insert(*chunk);
+    }
+  }
+  run.outcome.sweeps |= !to_read.empty();
+}
+
 bool ChunkReader::ReadCleared(OpContext& context, Run& run) {
   const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
   std::vector<std::string> reads;
   for (const Run::Key& key : run.keys()) {
     if (!key.large || run.outcome.taken_back) continue;
-    if (run.coordination().logged && !key.large->to_read) PlanClearing(run, key);
-    const std::set<std::string>& cleared =
-        key.large->to_read ? *key.large->to_read : key.large->chunked->cleared();
+    if (!key.large->to_read) PlanReads(context, run, key);
+    const std::set<std::string>& cleared = *key.large->to_read;
     for (auto chunk = cleared.upper_bound(key.large->last_cleared);
          chunk != cleared.end() && reads.size() < most; ++chunk) {
       key.large->last_cleared = *chunk;
@@ -335,8 +399,10 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
   if (scan.logged) run.reads.unapplied = node_.logs.Of(scan.bucket).UnappliedChunksOf(key);
   const uint64_t id = scan.op = operations.NextId();
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
-  // A summary does not tell its chunk's generation.
-  const bool is_cleared = scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key);
+  // A summary tells neither its chunk's dots nor its generation.
+  const bool is_cleared =
+      !run.KeyOf(key).large->unswept.empty() ||
+      (scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key));
   RangePage::Range range = RangeOfChunks(key, from, run.reads.counts && !is_cleared);
   if (run.reads.orders) {
     range.rows_max = ChunksInOrderSlice(*run.KeyOf(key).large->book, from, node_.options.chunks);
@@ -363,6 +429,8 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
   } else {
     chunk = {.key = {}, .error = logged.error()};
   }
+  const size_t stored_bytes = chunk.record.size();
+  const bool had_deleted = LeaveOutDeleted(name, &chunk.record, key.large.get());
   const bool stays = !chunk.error && !reads.clears && !reads.page;
   if (const auto guess = key.large->guessed.find(name);
       stays && guess != key.large->guessed.end()) {
@@ -381,16 +449,34 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
     reads.page->records[name] = std::move(chunk.record);
   } else if (!reads.clears) {
     key.large->chunked->Add(name, *std::move(record));
-  } else if (key.large->to_read &&
-             (storage::SiblingsIn(bytes) == 0 || !key.large->chunked->cleared().contains(name))) {
+  } else if (had_deleted ||
+             (storage::SiblingsIn(bytes) > 0 && key.large->chunked->cleared().contains(name))) {
+    TakeCleared(run, key.large.get(), name, std::move(record->ReadAll()), stored_bytes);
+  } else if (run.coordination().logged) {
     key.large->records.try_emplace(name, bytes);
-  } else if (storage::SiblingsIn(bytes) > 0) {
-    lattice::Record& ended = record->ReadAll();
-    ended.Delete(lattice::CausalContext(ended.context()));
-    key.large->tombstones[name] = storage::EncodeRecord(ended);
-    reads.cleared_bytes += bytes.size();
   }
   return --reads.awaited == 0 && EndReads(context, run);
+}
+
+void ChunkReader::TakeCleared(Run& run, LargeKey* large, const std::string& chunk,
+                              lattice::Record record, size_t stored_bytes) const {
+  const bool is_cleared = large->chunked->cleared().contains(chunk);
+  if (is_cleared) {
+    // They are in the order of their dots, so the last one of each actor suffices.
+    const lattice::Dot* later = nullptr;
+    for (const lattice::Sibling& sibling : std::views::reverse(record.siblings())) {
+      if (later == nullptr || later->actor != sibling.dot.actor) large->deleted.Add(sibling.dot);
+      later = &sibling.dot;
+    }
+  }
+  run.reads.cleared_bytes += stored_bytes;
+  if (run.reads.cleared_bytes > node_.options.chunks.cleared_bytes_max &&
+      !HasSizeLimit(node_, run) && large->may_defer.contains(chunk)) {
+    run.outcome.sweeps = true;
+    return large->deferred.push_back(chunk);
+  }
+  if (is_cleared) record.Delete(lattice::CausalContext(record.context()));
+  large->tombstones[chunk] = storage::EncodeRecord(record);
 }
 
 bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
@@ -414,8 +500,11 @@ bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
   for (auto& [chunk, record] : page.records) {
     if (!record) {
       differing.push_back(storage::KeyOfChunk(page.key, chunk));
-    } else if (run.coordination().logged && !types::IsSummary(*record)) {
-      node_.logs.ApplyClearings(storage::KeyOfChunk(page.key, chunk), &*record);
+    } else if (!types::IsSummary(*record)) {
+      if (run.coordination().logged) {
+        node_.logs.ApplyClearings(storage::KeyOfChunk(page.key, chunk), &*record);
+      }
+      LeaveOutDeleted(chunk, &*record, run.KeyOf(page.key).large.get());
     }
   }
   run.reads.page = std::move(page);
@@ -465,6 +554,31 @@ void ChunkReader::AppendTombstones(Run& run, std::vector<RecordChange>* changes)
   }
 }
 
+lattice::CausalContext ChunkReader::NotesOf(const Run& run, const Run::Key& key,
+                                            std::span<const types::ChunkedKey::Edit> edits) const {
+  LargeKey& large = *key.large;
+  types::ChunkBook& book = *large.book;
+  if (large.to_read && !book.unswept().empty()) {
+    for (const std::string& chunk : *large.to_read) book.unswept().erase(chunk);
+  }
+  lattice::CausalContext notes;
+  if (run.coordination().linearizable()) return notes;
+  // In a backlog, another region gets even the records of one batch one by one.
+  if (!large.deferred.empty() || (!large.may_defer.empty() && RunsInSeveralRegions(run))) {
+    for (const auto& [chunk, edit] : edits) {
+      if (chunk.empty()) continue;
+      for (const lattice::Dot& dot : edit.dropped) large.deleted.Add(dot);
+    }
+    notes = large.deleted.NoteOfDelete();
+    book.deleted().Join(large.deleted);
+    book.unswept().insert(large.deferred.begin(), large.deferred.end());
+  }
+  if (!book.deleted().empty() && book.whole() && book.unswept().empty()) {
+    notes.Join(std::exchange(book.deleted(), {}).NoteOfSweep(node_.topology.region().value));
+  }
+  return notes;
+}
+
 void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
   for (Run::Key& key : run.keys()) {
     if (!key.large || key.large->book == nullptr) continue;
@@ -472,6 +586,9 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
     if (run.outcome.taken_back) continue;
     large.written = true;
     std::vector<types::ChunkedKey::Edit> edits = large.chunked->Edits();
+    if (const lattice::CausalContext notes = NotesOf(run, key, edits); !notes.empty()) {
+      AddNotesTo(&key, notes, &edits);
+    }
     if (edits.size() > changes->size()) changes->reserve(changes->size() + edits.size());
     for (auto& [chunk, edit] : edits) {
       auto tombstone = large.tombstones.extract(chunk);
@@ -488,12 +605,19 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
   AppendTombstones(run, changes);
 }
 
+void ChunkReader::ContinueSweeps(OpContext& context, const Run& run) {
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large || !key.large->written || key.large->book->unswept().empty()) continue;
+    context.inbox.large.push_back(
+        {.coordination = {.key = key.key}, .words = PackWords({&types::kTend, 1})});
+  }
+}
+
 void ChunkReader::Close(MonotonicTime now, Run& run) {
   for (Run::Key& key : run.keys()) {
     if (!key.large || key.large->book == nullptr) continue;
     if (key.large->written) {
       key.large->book->Keep();
-      key.large->book->doubled().clear();
     } else {
       key.large->book->TakeBack();
     }

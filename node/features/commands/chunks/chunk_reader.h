@@ -39,7 +39,7 @@ class ChunkReader {
   // Asks for chunks that the run's keys lack, or have guessed. False: there are none.
   bool Fetch(OpContext& context, Run& run);
   // Asks for the next chunks of collections that the run has ended without reading them, because a
-  // tombstone must name what it removes. False: none is left.
+  // tombstone must name what it removes. Also for those that it sweeps. False: none is left.
   bool ReadCleared(OpContext& context, Run& run);
   // True from both: the run waits for nothing more, and ChunkReads::error says whether it failed.
   bool Take(OpContext& context, Run& run, OpenedKey&& chunk);
@@ -49,6 +49,9 @@ class ChunkReader {
   void AppendTombstones(Run& run, std::vector<RecordChange>* changes);
   // Moves out all changes of the run's large keys, those included.
   void AppendChanges(Run& run, std::vector<RecordChange>* changes);
+  // After a run that has succeeded, and before Close: has the next chunks swept that a delete has
+  // left (model/types/chunks/deleted_dots.h).
+  static void ContinueSweeps(OpContext& context, const Run& run);
   // Returns the indexes that the run has borrowed, with its changes if they were written.
   void Close(MonotonicTime now, Run& run);
   // The key's chunks may differ from its index.
@@ -61,8 +64,17 @@ class ChunkReader {
   size_t order_bytes() const { return indexes_.order_bytes(); }
 
  private:
-  // With a replicated log: sets LargeKey::to_read and LargeKey::clearing.
+  // Sets LargeKey::to_read.
+  void PlanReads(const OpContext& context, Run& run, const Run::Key& key) const;
+  // Its part for a replicated log, which also sets LargeKey::clearing.
   void PlanClearing(const Run& run, const Run::Key& key) const;
+  // Makes the tombstone of a chunk of LargeKey::to_read, which a store holds in `stored_bytes`.
+  void TakeCleared(Run& run, LargeKey* large, const std::string& chunk, lattice::Record record,
+                   size_t stored_bytes) const;
+  // What the context of the key's own record gains with the run's write, of a delete or a sweep.
+  lattice::CausalContext NotesOf(const Run& run, const Run::Key& key,
+                                 std::span<const types::ChunkedKey::Edit> edits) const;
+  bool RunsInSeveralRegions(const Run& run) const;
   size_t ChunksAtOnce() const;
   void ReadChunks(OpContext& context, Run& run, std::span<const std::string> keys);
   void BeginScan(OpContext& context, Run& run, const std::string& key, const std::string& from);

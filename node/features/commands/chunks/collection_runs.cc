@@ -14,9 +14,6 @@ namespace eddy::node {
 
 namespace {
 
-// A read that names elements of more chunks takes a turn at the leader, who knows their sizes.
-constexpr size_t kChunksWithoutIndex = 64;
-
 // Node::LimitReads, for a read of a large collection that needs `bytes`.
 bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes) {
   Origin& origin = request->edit.coordination.origin;
@@ -65,8 +62,7 @@ Run* CollectionRuns::BeginLook(OpContext& context, const LargeRequest& request) 
   chunks_.Open(context, run, &key);
   Run::Request& own = run.requests.front();
   own.reply = RunOnLargeKey(context.now.wall, key, own);
-  const types::ChunkedKey::Lacking& lacking = key.large->chunked->lacking();
-  if (!own.reply && (!lacking.any() || lacking.chunks.size() > kChunksWithoutIndex)) {
+  if (!own.reply && !key.large->chunked->lacking().any()) {
     runs_.Erase(run.id());
     return nullptr;
   }

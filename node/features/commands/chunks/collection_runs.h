@@ -25,7 +25,7 @@ class CollectionRuns {
 
   // Requires room in the table of runs, and edits of one key.
   Run& Begin(std::vector<EditQueue::Edit>&& edits);
-  // For a read of a few named elements, which need not hold the key. Null: it is no such read.
+  // For a read of one named element, which need not hold the key. Null: it is no such read.
   Run* BeginLook(OpContext& context, const LargeRequest& request);
   // Runs the commands that have no reply yet. True: the run is ready for its write. Otherwise it
   // waits for chunks or in `sliced`, or was erased.

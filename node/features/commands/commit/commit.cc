@@ -7,8 +7,6 @@ namespace eddy::node {
 
 namespace {
 
-// Emptying more of a collection in one batch would stall every replica for too long.
-constexpr size_t kClearedBytesMax = size_t{8} << 20;
 // A batch gets one more default deadline for each so many records.
 constexpr size_t kRecordsPerDeadline = 1024;
 
@@ -38,9 +36,10 @@ std::optional<std::vector<RecordChange>> Commit::NextBatch(OpContext& context, R
   // If the disk is going to refuse the run, nothing may be removed beforehand.
   const bool is_refused = node_.no_room && run.outcome.grows &&
                           !node_.buckets.Find(run.coordination().bucket).is_cache();
-  // A log has clearings for that, and stores every run in one entry.
-  const bool may_split = !is_refused && !node_.MayClear(run.coordination());
-  if (may_split && run.reads.cleared_bytes > kClearedBytesMax) {
+  // Version 0.6 would ignore the note with which one batch decides a large delete.
+  const bool may_split =
+      !is_refused && !run.coordination().linearizable() && !context.is_upgraded();
+  if (may_split && run.reads.cleared_bytes > node_.options.chunks.cleared_bytes_max) {
     parts_.chunks.AppendTombstones(run, &changes);
     return changes;
   }

@@ -105,7 +105,6 @@ Commit::Next LogCommit::Write(OpContext& context, Run& run) {
   // Even a run that has only read waits for a vote.
   const Coordination write = BeginBatch(context, run, batch.changes);
   log_writer_.Store(context, run, write, std::move(batch.changes), std::move(batch.found));
-  if (run.stage == Run::Stage::kClearing) return Next::kHoldKeys;
   parts().blocking.NoteTaken(run);
   for (const Run::Key& key : run.keys()) {
     if (!key.is_drained && !run.OnlyLooks()) parts().room.Change(key.key);

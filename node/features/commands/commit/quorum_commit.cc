@@ -64,7 +64,10 @@ bool QuorumCommit::Finish(OpContext&, Run& run, const wire::ClientReply& written
   }
   // A write that is stored here and not acknowledged in time is as the index has it. To count a
   // large key again for that would cost the most when the nodes are slow already.
-  if (written.error && written.error->code != Code::kUnknownOutcome) Discard(run);
+  // A sweep may only end once a quorum has all its parts, though.
+  if (written.error && (written.error->code != Code::kUnknownOutcome || run.outcome.sweeps)) {
+    Discard(run);
+  }
   return true;
 }
 

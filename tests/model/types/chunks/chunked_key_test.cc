@@ -471,6 +471,7 @@ TEST(ChunkedKey, IdleConsumersAnswerWhatOneRecordWould) {
     Random random(seed);
     ChunkedReplica chunked(1, {.elements = 4, .chunks_consumers = true});
     ChunkedReplica whole(1, {.elements = 0});
+    chunked.writes_notes = seed % 2 == 1;
     for (uint64_t step = 1; step < 400; ++step) {
       if (random.Chance(1, 20)) chunked.ForgetBook();
       if (random.Chance(1, 10)) chunked.Run(RandomGroupCommand(&random, step), false);
@@ -488,6 +489,20 @@ TEST(ChunkedKey, IdleConsumersAnswerWhatOneRecordWould) {
     for (const auto& [chunk, record] : chunked.rows) consumer_chunks += IsOfConsumers(chunk);
   }
   EXPECT_GT(consumer_chunks, 50U);
+}
+
+TEST(ChunkedKey, DeletedConsumersStayDeletedWhileAnotherLeaderAddsEntries) {
+  ChunkedReplica remover(1, {.elements = 4, .chunks_consumers = true});
+  ChunkedReplica other(2, remover.limits);
+  remover.writes_notes = other.writes_notes = true;
+  remover.Run({"XGROUP|CREATE", "s", "g", "0", "MKSTREAM"});
+  for (int i = 0; i < 9; ++i) remover.Run({"XGROUP|CREATECONSUMER", "s", "g", std::to_string(i)});
+  EXPECT_LE(std::ranges::count_if(remover.rows[""].siblings(), IsElement), 4);
+  other.Join(remover, nullptr);
+  other.Run({"XADD", "s", "1", "f", "v"});
+  for (int i = 0; i < 9; ++i) remover.Run({"XGROUP|DELCONSUMER", "s", "g", std::to_string(i)});
+  other.Join(remover, nullptr);
+  EXPECT_EQ(IntegerIn(other.Run({"XINFO|CONSUMERS", "s", "g"})), 0);
 }
 
 TEST(ChunkedKey, TendingKeepsTheIdleConsumersOfAnEmptyStream) {

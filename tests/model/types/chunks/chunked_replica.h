@@ -81,7 +81,6 @@ class ChunkedReplica {
       ++edits;
     }
     book_->Keep();
-    book_->doubled().clear();
     return replies;
   }
 
@@ -97,6 +96,7 @@ class ChunkedReplica {
   }
 
   const ChunkBook& book() const { return *book_; }
+  bool has_doubles() const { return !book_->doubled().empty(); }
   Timestamp booked_written_at() const { return book_->totals().written_at; }
 
   // Every record for itself, some of them.
@@ -120,6 +120,7 @@ class ChunkedReplica {
   WallTime now = kChunkedNow;
   std::chrono::milliseconds ttl{0};
   std::optional<uint8_t> region;
+  bool writes_notes = false;  // as in an eventually consistent bucket
   bool allows_notes = false;
   bool marks_removals = false;
   std::map<std::string, Record> rows = {{"", Record()}};
@@ -141,6 +142,7 @@ class ChunkedReplica {
         .now = now,
         .ttl = ttl,
         .random = ++randoms_,
+        .writes_notes = writes_notes,
         .allows_notes = allows_notes,
         .marks_removals = marks_removals};
   }

@@ -286,7 +286,7 @@ TEST(BlindAdditions, StayRemovedWhileAnotherLeaderTakesThemIn) {
       add(&other, fmt::format("late{}", left));
     }
     std::set<std::string> blind;
-    for (uint64_t left = random.Between(1, 8); left > 0; --left) {
+    for (uint64_t left = random.Between(1, 24); left > 0; --left) {
       add(&fallback, *blind.insert(std::to_string(random.Below(30))).first);
     }
     remover.Join(fallback, nullptr);
@@ -305,36 +305,57 @@ TEST(BlindAdditions, StayRemovedWhileAnotherLeaderTakesThemIn) {
   }
 }
 
-TEST(BlindAdditions, MoveToChunksOnlyIfTheKeysOwnRecordHasNoRoomForThem) {
-  const NamedCommands commands{AddedType::kSet};
-  const size_t room = ChunkLimits::kOversizeFactor * kFew.elements;
-  for (const size_t elements : {room, room + 1}) {
-    ChunkedReplica primary(1);
-    ChunkedReplica fallback(2);
-    for (size_t i = 0; i < elements; ++i) {
-      fallback.RunOnOwnRecord(commands.Add(std::to_string(i)), true);
-    }
-    primary.Join(fallback, nullptr);
-    primary.Run(commands.Count());
-    EXPECT_EQ(NumberAfter(&primary, commands.Count()), elements);
-    const std::vector<lattice::Sibling>& own = primary.rows[""].siblings();
-    EXPECT_FALSE(std::ranges::any_of(own, IsBlind));
-    EXPECT_EQ(std::ranges::count_if(own, IsElement), elements == room ? room : kFew.elements);
-  }
+TEST(BlindAdditions, ThatIncrementStayRemovedWhileAnotherLeaderTakesThemIn) {
+  ChunkedReplica remover(1);
+  ChunkedReplica other(2);
+  ChunkedReplica fallback(3);
+  for (int i = 0; i < 20; ++i) other.Run({"HINCRBY", std::to_string(i), "10"});
+  fallback.RunOnOwnRecord({"HINCRBY", "19", "5"}, true);
+  other.Join(fallback, nullptr);
+  remover.Join(other, nullptr);
+  EXPECT_EQ(NumberAfter(&other, {"HGET", "19"}), 15);
+  EXPECT_EQ(NumberAfter(&remover, {"HDEL", "19"}), 1);
+  other.Join(remover, nullptr);
+  EXPECT_EQ(NumberAfter(&other, {"HEXISTS", "19"}), 0);
+
+  // The fallback node's total goes on, and counts from the removal.
+  fallback.RunOnOwnRecord({"HINCRBY", "19", "2"}, true);
+  other.Join(fallback, nullptr);
+  EXPECT_EQ(NumberAfter(&other, {"HGET", "19"}), 2);
+  EXPECT_EQ(NumberAfter(&other, {"HLEN"}), 20);
 }
 
-TEST(BlindAdditions, WithLargeValuesMoveToChunksToo) {
-  const size_t room = ChunkLimits::kOversizeFactor * kFew.bytes();
-  for (const size_t bytes : {room - 200, room}) {
-    ChunkedReplica primary(1);
-    ChunkedReplica fallback(2);
-    for (int i = 0; i < 20; ++i) primary.Run({"HSET", std::to_string(i), "1"});
-    fallback.RunOnOwnRecord({"HSET", "photo", std::string(bytes, 'x')}, true);
-    primary.Join(fallback, nullptr);
-    EXPECT_EQ(NumberAfter(&primary, {"HSTRLEN", "photo"}), bytes);
-    EXPECT_EQ(std::ranges::count(primary.rows[""].siblings(), "hphoto", &lattice::Sibling::field),
-              bytes < room ? 1 : 0);
+TEST(BlindAdditions, SurviveTheRemovalOfALaterValueThatHasNotSeenThem) {
+  ChunkedReplica remover(1);
+  ChunkedReplica other(2);
+  ChunkedReplica fallback(3);
+  fallback.RunOnOwnRecord({"HSET", "19", "1"}, true);
+  for (int i = 0; i < 20; ++i) remover.Run({"HSET", std::to_string(i), "10"});
+  other.Join(remover, nullptr);
+  other.Join(fallback, nullptr);
+  EXPECT_EQ(NumberAfter(&other, {"HGET", "19"}), 10);
+  EXPECT_EQ(NumberAfter(&remover, {"HDEL", "19"}), 1);
+  other.Join(remover, nullptr);
+  EXPECT_EQ(NumberAfter(&other, {"HGET", "19"}), 1);
+}
+
+TEST(BlindAdditions, LeaveAnOverfilledRecordOnlyWhenClientsWriteThemAgain) {
+  constexpr size_t kElements = 40;
+  const NamedCommands commands{AddedType::kSet};
+  ChunkedReplica primary(1);
+  ChunkedReplica fallback(2);
+  primary.writes_notes = true;
+  for (size_t i = 0; i < kElements; ++i) {
+    fallback.RunOnOwnRecord(commands.Add(std::to_string(i)), true);
   }
+  primary.Join(fallback, nullptr);
+  primary.Run(commands.Count());
+  const std::vector<lattice::Sibling>& own = primary.rows[""].siblings();
+  EXPECT_FALSE(std::ranges::any_of(own, IsBlind));
+  EXPECT_EQ(std::ranges::count_if(own, IsElement), kElements);
+  for (size_t i = 0; i < kElements; ++i) primary.Run(commands.Add(std::to_string(i)));
+  EXPECT_EQ(std::ranges::count_if(own, IsElement), ChunkLimits::kOversizeFactor * kFew.elements);
+  EXPECT_EQ(NumberAfter(&primary, commands.Count()), kElements);
 }
 
 TEST(BlindAdditions, ThatArriveLateStillReplaceAnEarlierOneThatALargeKeyHasTakenIn) {

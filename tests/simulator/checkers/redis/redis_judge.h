@@ -61,6 +61,8 @@ std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeMemberJudge(RedisContext* context);
+// Requires a network that repeats no message.
+std::unique_ptr<RedisJudge> MakeRemovalJudge(RedisContext* context);
 // These three require context->ordered().
 std::unique_ptr<RedisJudge> MakePipelineJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeOverwriteJudge(RedisContext* context);
