@@ -14,6 +14,8 @@ constexpr uint8_t kVersion = 1;
 constexpr size_t kChecksumBytes = 8;
 // So that a token of one or two actors takes one allocation.
 constexpr size_t kBytesUsual = 63;
+// The counter of a BlindReadMark is this plus the expiry in milliseconds, if there is one.
+constexpr uint64_t kBlindReadCounter = 16;
 
 uint64_t Checksum(std::string_view bytes, std::string_view bucket, std::string_view key) {
   return Hash64(bytes, Hash64(key, Hash64(bucket)));
@@ -73,6 +75,22 @@ Result<lattice::CausalContext> DecodeMarkedContextToken(std::string_view token,
   auto context = lattice::CausalContext::ReadFrom(&reader);
   if (!context || !reader.AtEnd() || context->empty()) return damaged();
   return context;
+}
+
+lattice::Interval BlindReadMark(WallTime shown) {
+  const int64_t ms = shown == WallTime::max() ? 0 : shown.time_since_epoch().count();
+  const uint64_t counter = kBlindReadCounter + static_cast<uint64_t>(ms);
+  return {.actor = kNoValueMark.actor, .after = counter - 1, .last = counter};
+}
+
+std::optional<WallTime> BlindReadIn(std::string_view token) {
+  ByteReader reader(token);
+  if (reader.U8() != kVersion) return std::nullopt;
+  const auto context = lattice::CausalContext::ReadFrom(&reader);
+  const uint64_t counter = context ? context->LastOf(kNoValueMark.actor).last : 0;
+  if (counter < kBlindReadCounter) return std::nullopt;
+  const auto ms = static_cast<int64_t>(counter - kBlindReadCounter);
+  return ms == 0 ? WallTime::max() : WallTime(std::chrono::milliseconds(ms));
 }
 
 bool HasSeenWrites(std::string_view token) {

@@ -3,10 +3,12 @@
 // to have seen writes of another.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
+#include "base/time.h"
 #include "model/vector_clock/causal_context.h"
 
 namespace eddy::wire {
@@ -32,6 +34,13 @@ std::string EncodeContextToken(const lattice::CausalContext& context, std::strin
 // The one mark that a client may set itself: it knows of no value of the key.
 inline constexpr lattice::Interval kNoValueMark{
     .actor = {.high = 0x7265616400000000, .low = 0}, .after = 0, .last = 1};
+
+// The mark of a read for an update that has not seen the key's expiry (model/types/structures/blind_update.h).
+// It travels in the token, so that every client passes it on to its put. `shown`: the expiry that
+// the read has shown, which the put may repeat; WallTime::max() for none.
+lattice::Interval BlindReadMark(WallTime shown);
+// That expiry; nullopt: the token has no such mark.
+std::optional<WallTime> BlindReadIn(std::string_view token);
 
 // Whether the token of a reply has seen any write: the key has a value, or remembers one.
 bool HasSeenWrites(std::string_view token);

@@ -11,6 +11,7 @@ namespace eddy::lattice {
 namespace {
 
 constexpr std::string_view kTermsEntry = "\x7f";
+constexpr std::string_view kBlindUpdateEntry = "\x01";
 constexpr size_t kMetadataStampBytes = 16;
 
 std::string EncodeTerms(const Metadata::Fields& fields) {
@@ -112,9 +113,10 @@ Status CheckMetadataFields(const Metadata::Fields& fields) {
 }  // namespace
 
 Metadata::Metadata(const Fields& fields) {
-  if (fields.content_type.empty() && fields.entries.empty() && fields.terms.empty()) return;
   std::map<std::string, std::string_view> entries;
+  if (fields.is_of_blind_update) entries.emplace(kBlindUpdateEntry, "");
   for (const auto& [name, value] : fields.entries) entries[LowerCase(name)] = value;
+  if (fields.content_type.empty() && entries.empty() && fields.terms.empty()) return;
   std::string encoded;
   AppendBytes(&encoded, fields.content_type);
   for (const auto& [name, value] : entries) {
@@ -145,6 +147,19 @@ bool Metadata::has_terms() const {
   return false;
 }
 
+bool Metadata::HasBlindMark(std::string_view encoded) {
+  ByteReader reader(encoded);
+  reader.Bytes();
+  return reader.Bytes() == kBlindUpdateEntry;
+}
+
+Metadata Metadata::WithBlindMark(bool is_marked) const {
+  if (is_of_blind_update() == is_marked) return *this;
+  Fields fields = Shown();
+  fields.is_of_blind_update = is_marked;
+  return Metadata(fields);
+}
+
 std::string_view Metadata::WithoutStamp() const {
   return encoded().substr(0, encoded().size() - (has_terms() ? kMetadataStampBytes : 0));
 }
@@ -158,6 +173,8 @@ Result<Metadata::Fields> Metadata::Read() const {
     const std::string name(reader.Bytes());
     if (name == kTermsEntry) {
       DecodeTerms(reader.Bytes(), &fields);
+    } else if (name == kBlindUpdateEntry) {
+      fields.is_of_blind_update = reader.Bytes().empty();
     } else {
       fields.entries[name] = reader.Bytes();
     }

@@ -6,6 +6,7 @@
 //   terms    = (index(bytes) term(bytes) is-ordered(1 byte))+ stamp(16 bytes)
 //
 // The terms are the value of a last entry, whose name is the byte 7F, which no user can give.
+// An empty first entry with the name 01 marks a blind update (model/types/structures/blind_update.h).
 #pragma once
 
 #include <compare>
@@ -54,6 +55,7 @@ class Metadata {
     std::map<std::string, std::string> entries = {};
     std::set<Term> terms = {};
     Stamp stamp = {};  // only with terms
+    bool is_of_blind_update = false;
 
     friend bool operator==(const Fields&, const Fields&) = default;
   };
@@ -74,6 +76,9 @@ class Metadata {
   std::string_view encoded() const { return empty() ? std::string_view() : *encoded_; }
 
   bool has_terms() const;
+  bool is_of_blind_update() const { return !empty() && HasBlindMark(encoded()); }
+  static bool HasBlindMark(std::string_view encoded);
+  Metadata WithBlindMark(bool is_marked) const;
   // Equal for two writes that a user has given the same metadata.
   std::string_view WithoutStamp() const;
   // The only way to the fields, so that whatever is shown is safe in an HTTP header and in JSON,

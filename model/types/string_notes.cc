@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "model/types/contents.h"
+#include "model/types/structures/blind_update.h"
 #include "model/types/structures/number.h"
 
 namespace eddy::types {
@@ -44,7 +45,8 @@ WallTime ExpiryOfString(const Record& record, const Sibling* string) {
       changed = std::max(changed, std::optional(sibling.expires_at));
     }
   }
-  return changed.value_or(string == nullptr ? Sibling::kNever : string->expires_at);
+  if (changed) return *changed;
+  return string == nullptr ? Sibling::kNever : ExpiryBesideSiblings(record, *string);
 }
 
 bool AddsTo(const Sibling& total, const StringOrigin& origin) {
@@ -87,6 +89,9 @@ Record WithNotesApplied(const Record& record, bool last_writer_wins) {
   for (const Sibling& sibling : record.siblings()) {
     if (!IsString(sibling) || (last_writer_wins && &sibling != winner)) continue;
     values.emplace_back(sibling).expires_at = ExpiryOfString(record, &sibling);
+    if (sibling.metadata.is_of_blind_update()) {
+      values.back().metadata = sibling.metadata.WithBlindMark(false);
+    }
   }
   return *Record::FromParts(record.context(), std::move(values));
 }

@@ -17,6 +17,7 @@
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
+#include "wire/context_token.h"
 
 namespace eddy::node {
 
@@ -25,6 +26,21 @@ namespace {
 // Whether a key that has had chunks is a text now, which is in its own record.
 bool ShowsText(const lattice::Record& record, const wire::GetAction& action, WallTime now) {
   return action.words.empty() && types::Elements(record, now).type() == types::Type::kString;
+}
+
+// Of a partial read for an update. Unless it shows a value that knows the key's expiry, the put that
+// follows must not end that expiry.
+void MarkBlindRead(const Coordination& read, const lattice::Record& record,
+                   wire::ClientReply* reply) {
+  std::optional<WallTime> last;
+  for (const wire::ShownSibling& shown : reply->siblings) {
+    const auto stored = std::ranges::find(record.siblings(), shown.dot, &lattice::Sibling::dot);
+    if (!stored->metadata.is_of_blind_update()) return;
+    last = std::max(last.value_or(shown.expires_at), shown.expires_at);
+  }
+  lattice::CausalContext marked = record.context();
+  marked.Add(wire::BlindReadMark(last.value_or(lattice::Sibling::kNever)));
+  reply->context = wire::EncodeContextToken(marked, read.bucket, read.client_key);
 }
 
 }  // namespace
@@ -125,6 +141,10 @@ void GetOp::AnswerJoin(OpContext& context, std::optional<Error> unknown) {
   reply.answered = static_cast<uint8_t>(CountOf(State::kAnswered));
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
   ShowRecord(context, {coordination_, action_, repair_.encoded(), repair_.join()}, &reply);
+  const bool shows_all = action_.wants_context && action_.words.empty() && !action_.only;
+  if (ServesAddition() && IsPartial() && shows_all && !reply.error && context.is_upgraded()) {
+    MarkBlindRead(coordination_, repair_.join(), &reply);
+  }
   if (IsOversizedRead(coordination_.origin, reply.result.size())) {
     return HandBackRead(context, coordination_, action_, reply.result.size());
   }

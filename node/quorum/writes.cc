@@ -235,6 +235,11 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
                            .expires_at = action.expires_at,
                            .value = std::move(action.value),
                            .metadata = std::move(action.metadata)};
+  if (const auto read = wire::BlindReadIn(action.context)) {
+    const bool names_expiry =
+        sibling.expires_at != lattice::Sibling::kNever && sibling.expires_at != *read;
+    if (!names_expiry) sibling.metadata = sibling.metadata.WithBlindMark(true);
+  }
   if (sibling.expires_at == wire::kForEver) {
     sibling.expires_at = lattice::Sibling::kNever;
   } else if (sibling.expires_at == lattice::Sibling::kNever && bucket.ttl.count() > 0) {

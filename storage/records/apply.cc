@@ -65,6 +65,8 @@ std::unexpected<Error> CommandIsDamaged() {
 // two joins could each keep the sibling that the other has dropped.
 void AddEqualSiblings(const Record& record, const PutVerb& verb, CausalContext* replaced) {
   const lattice::Sibling& put = verb.sibling;
+  // It would take the place of the value whose expiry it needs.
+  if (put.metadata.is_of_blind_update()) return;
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (types::IsString(sibling) && sibling.value == put.value &&
         lattice::ReadAsOne(sibling.metadata, put.metadata, verb.ignores_metadata) &&

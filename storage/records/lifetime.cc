@@ -45,6 +45,17 @@ void SkipVarint(ByteReader* reader) {
   return {.visible_until = until, .garbage_at = until, .written_at = written.wall()};
 }
 
+// Requires a record of plain values.
+WallTime LastExpiryOfValues(std::string_view encoded) {
+  const auto record = DecodeOutline(encoded);
+  if (!record) return Lifetime::kNever;
+  WallTime last = Lifetime::kEnded;
+  for (const lattice::Sibling& sibling : record->siblings()) {
+    last = std::max(last, types::ExpiryOfString(*record, &sibling));
+  }
+  return last;
+}
+
 // Follows the rules of model/types/elements.h for whether a key has a type. One case would need a
 // table of fields, and errs towards visible: of concurrent values of one field, the later expires.
 class KeyVisibility {
@@ -55,6 +66,8 @@ class KeyVisibility {
       has_counter_ = true;
     } else if (sibling.field.empty()) {
       has_several_strings_ |= string_until_.has_value();
+      has_blind_update_ |=
+          !sibling.metadata.empty() && lattice::Metadata::HasBlindMark(sibling.metadata);
       if (string_until_ && sibling.timestamp < string_written_) return;
       string_until_ = sibling.expires_at;
       string_written_ = sibling.timestamp;
@@ -77,12 +90,14 @@ class KeyVisibility {
   // Notes name values by their dots, which takes decoding.
   void ApplyNotes(std::string_view encoded) {
     const bool is_string = string_until_ || has_counter_;
-    if (!is_string || !(has_expiry_note_ || (has_origin_note_ && has_several_strings_))) return;
+    const bool depends_on_others = (has_origin_note_ || has_blind_update_) && has_several_strings_;
+    if (!is_string || !(has_expiry_note_ || depends_on_others)) return;
     if (const auto record = DecodeOutline(encoded)) {
       string_until_ = types::ExpiryOfString(*record, types::WinningString(*record));
     }
   }
 
+  bool has_blind_update() const { return has_blind_update_; }
   // No further sibling can change the result.
   bool for_ever() const {
     return key_until_ == Lifetime::kNever && collection_until() == Lifetime::kNever;
@@ -110,6 +125,7 @@ class KeyVisibility {
   Timestamp string_written_;
   bool has_counter_ = false;
   bool has_several_strings_ = false;
+  bool has_blind_update_ = false;
   bool has_origin_note_ = false;
   bool has_expiry_note_ = false;
   std::optional<WallTime> key_until_;
@@ -156,6 +172,7 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
     if (is_chunk && last_expiry == Lifetime::kNever) break;
   }
   key.ApplyNotes(encoded);
+  if (has_only_values && key.has_blind_update()) last_expiry = LastExpiryOfValues(encoded);
   const WallTime until = is_chunk ? last_expiry : key.until();
   return {.visible_until = until,
           .garbage_at = has_only_values ? last_expiry : until,

@@ -83,7 +83,7 @@ class BlindAdditionsTest(unittest.TestCase):
             redis.ask("PFADD", tag + "visitors", "ann")
             redis.ask("RPUSH", tag + "list", "job")
         for name in "http", "ctl", "python", "js":
-            self.assertEqual(ask(self.large[0], "PUT", f"default/{tag}{name}?w=3", "bread").status, 204)
+            self.assertEqual(ask(self.large[0], "PUT", f"default/{tag}{name}?w=3&ttl=1h", "bread").status, 204)
 
     def add_with_commands(self, redis):
         tag = self.tag
@@ -124,7 +124,7 @@ class BlindAdditionsTest(unittest.TestCase):
         self.assertEqual(ask(node, "GET", target, headers={"X-Eddy-For-Update": "yes"}).status, 400)
         for refused in ask(node, "DELETE", target), ask(node, "PUT", target, "v", {"If-None-Match": "*"}):
             self.assertEqual((refused.status, refused.headers["X-Eddy-No-Primary"]), (503, "true"))
-        written = ask(node, "PUT", target, "figs")
+        written = ask(node, "PUT", target, "figs", {"X-Eddy-Context": read.headers["X-Eddy-Context"]})
         self.assertEqual((written.status, written.headers["X-Eddy-No-Primary"]), (204, "true"))
         self.assertIsNone(ask(self.large[0], "GET", target).headers["X-Eddy-No-Primary"])
 
@@ -164,7 +164,9 @@ class BlindAdditionsTest(unittest.TestCase):
             self.assertEqual((redis.ask("SREM", tag + "new", 7), redis.ask("SCARD", tag + "new")), (1, 299))
         with Client(self.large[0].address) as client:
             for name in "http", "ctl", "python", "js":
-                self.assertEqual(sorted(client.get("default", tag + name).values), [b"bread", b"figs"], name)
+                cart = client.get("default", tag + name)
+                self.assertEqual(sorted(cart.values), [b"bread", b"figs"], name)
+                self.assertIsNotNone(cart.expires_at_ms, name)
 
 
 if __name__ == "__main__":
