@@ -119,10 +119,13 @@ void PutStreamNodes(std::string* out, std::span<const NumberedEntry> entries) {
   out->append(nodes);
 }
 
-void PutStreamGroup(std::string* out, std::string_view name, const types::Stream::Group& group) {
+void PutStreamGroup(std::string* out, const types::Stream& stream, std::string_view name,
+                    const types::Stream::Group& group) {
   PutText(out, name);
-  PutStreamId(out, group.last);
-  PutLength(out, group.read.value_or(UINT64_MAX));
+  // Redis's format has only an id, so a group with late entries delivers some others again.
+  const types::StreamId until = stream.DeliveredUntil(group);
+  PutStreamId(out, until);
+  PutLength(out, until == group.last ? group.read.value_or(UINT64_MAX) : UINT64_MAX);
   // Redis needs a consumer for every pending entry, so one that is missing is added.
   std::map<std::string_view, std::vector<types::StreamId>> pending_of;
   for (const auto& [consumer, times] : group.consumers) pending_of[consumer];
@@ -167,7 +170,7 @@ void PutStream(std::string* out, const types::Collection& elements) {
   PutStreamId(out, stream.deleted_max());
   PutLength(out, std::max<uint64_t>(stream.added(), entries.size()));
   PutLength(out, stream.groups().size());
-  for (const auto& [name, group] : stream.groups()) PutStreamGroup(out, name, group);
+  for (const auto& [name, group] : stream.groups()) PutStreamGroup(out, stream, name, group);
 }
 
 }  // namespace eddy::rdb

@@ -6,7 +6,7 @@ eddy_library(eddy_types
           commands/geo.cc commands/geo_search.cc structures/geohash.cc commands/hashes.cc commands/hyperloglogs.cc key_steps.cc
           commands/keys.cc structures/list_position.cc commands/lists.cc commands/locks.cc structures/number.cc overlay.cc reach.cc
           structures/registers.cc structures/scores.cc commands/sets.cc
-    structures/blind_update.cc
+    structures/blind_update.cc structures/group_position.cc structures/stream_writers.cc
     commands/sorted_sets.cc structures/stream.cc commands/stream_groups.cc commands/stream_infos.cc commands/streams.cc commands/strings.cc
           traits.cc transfer.cc verdicts.cc version.cc whole.cc structures/score_order.cc chunks/chunked_stream.cc chunks/chunked_trim.cc
           chunks/chunked_slices.cc

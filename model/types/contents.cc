@@ -75,6 +75,7 @@ Contents CountContents(std::span<const Sibling> siblings, WallTime now, bool has
     if (IsStreamConsumer(sibling.field)) return;
     contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
     if (!IsStreamEntry(sibling.field)) return fields.Take(sibling);
+    contents.writers.Add(WriterSums::OfEntry(std::string_view(sibling.field).substr(1)));
     count({.first = &sibling, .base = sibling.chain == 0 ? &sibling : nullptr});
   };
   for (const Sibling& sibling : siblings) {
@@ -145,6 +146,34 @@ void PendingCounts::Subtract(const PendingCounts& less) {
   }
 }
 
+WriterSums::Sum WriterSums::OfEntry(std::string_view name) {
+  const uint64_t writer = OriginOfEntry(name).writer;
+  return writer == 0 ? Sum() : Sum{.writer = writer, .entries = 1, .digest = DigestOfEntry(name)};
+}
+
+WriterSums::Sum WriterSums::Of(uint64_t writer) const {
+  const auto found = std::ranges::lower_bound(sums_, writer, {}, &Sum::writer);
+  return found != sums_.end() && found->writer == writer ? *found : Sum{.writer = writer};
+}
+
+void WriterSums::Add(const Sum& more) {
+  if (more.writer == 0 || more.entries == 0) return;
+  auto ours = std::ranges::lower_bound(sums_, more.writer, {}, &Sum::writer);
+  if (ours == sums_.end() || ours->writer != more.writer) {
+    ours = sums_.insert(ours, Sum{.writer = more.writer});
+  }
+  ours->entries += more.entries;
+  ours->digest += more.digest;
+}
+
+void WriterSums::Subtract(const Sum& less) {
+  const auto ours = std::ranges::lower_bound(sums_, less.writer, {}, &Sum::writer);
+  if (ours == sums_.end() || ours->writer != less.writer) return;
+  ours->entries -= std::min(ours->entries, less.entries);
+  ours->digest -= less.digest;
+  if (ours->entries == 0) sums_.erase(ours);
+}
+
 // Mixed, or the dots 1 and 4 would add up to the same as 2 and 3.
 uint64_t StateOf(const lattice::Dot& dot) {
   const uint64_t spread = (dot.actor.low ^ dot.counter) * 0x9e3779b97f4a7c15;
@@ -174,6 +203,7 @@ void Contents::Add(const Contents& more) {
   bytes += more.bytes;
   state += more.state;
   if (!more.pending.empty()) pending.Add(more.pending);
+  for (const WriterSums::Sum& sum : more.writers.all()) writers.Add(sum);
 }
 
 void Contents::Subtract(const Contents& less) {
@@ -184,6 +214,7 @@ void Contents::Subtract(const Contents& less) {
   bytes -= std::min(bytes, less.bytes);
   state -= less.state;
   if (!less.pending.empty()) pending.Subtract(less.pending);
+  for (const WriterSums::Sum& sum : less.writers.all()) writers.Subtract(sum);
 }
 
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now) {

@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
@@ -63,6 +64,33 @@ class PendingCounts {
 
 size_t SumOf(const PendingCounts::ByConsumer& counts);
 
+// The entries of a stream that have an origin, by writer (model/types/structures/stream_writers.h).
+class WriterSums {
+ public:
+  struct Sum {
+    uint64_t writer = 0;
+    size_t entries = 0;
+    uint64_t digest = 0;
+
+    friend bool operator==(const Sum&, const Sum&) = default;
+  };
+  // `name`: of the entry's element.
+  static Sum OfEntry(std::string_view name);
+
+  // Ascending by writer. Each has entries.
+  std::span<const Sum> all() const { return sums_; }
+  Sum Of(uint64_t writer) const;
+
+  // Both ignore the writer 0.
+  void Add(const Sum& more);
+  void Subtract(const Sum& less);
+
+  friend bool operator==(const WriterSums&, const WriterSums&) = default;
+
+ private:
+  std::vector<Sum> sums_;
+};
+
 struct Contents {
   TypeCounts counts;
   size_t siblings = 0;
@@ -73,6 +101,7 @@ struct Contents {
   WallTime until = lattice::Sibling::kNever;
   StreamId last_entry = {};  // the greatest id among a stream's entries and pending entries
   PendingCounts pending = {};
+  WriterSums writers = {};
 
   bool empty() const { return siblings == 0; }
   // Whether ContentsOf its siblings would come to the same, by their dots.

@@ -73,6 +73,9 @@ struct EditTerms {
   bool allows_notes = false;
   // The cluster's common format is wire::kFormatOfExactTypes at least.
   bool is_upgraded = false;
+  // Changes whenever the key's leader may have lost one of its own writes. 0: streams record no
+  // writers (model/types/structures/stream_writers.h).
+  uint64_t tenure = 0;
   // A removal that could hide an addition from WATCH also writes the key's expiry again.
   // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
   bool marks_removals = false;
@@ -141,6 +144,7 @@ class Elements {
     if (has_more()) asked_for_.push_back(range);
   }
   std::span<const StreamRange> asked_for() const { return asked_for_; }
+  const WriterSums& unseen_writers() const { return beyond_.writers; }
   // The same for pending entries, which `unseen` does not count.
   const PendingCounts& unseen_pending() const { return beyond_.pending; }
   void AskForPending(PendingRange range) {
@@ -191,7 +195,7 @@ class Elements {
   // Of the string that the record holds; none once this edit has replaced it.
   lattice::Metadata metadata() const {
     const bool is_stored = type_ == Type::kString && string_ != nullptr && !cleared_;
-    return is_stored ? string_->metadata : lattice::Metadata();
+    return is_stored ? string_->metadata.WithBlindMark(false) : lattice::Metadata();
   }
 
   // Changes. A key that is absent, or expired, begins anew. Elements stay where they are until

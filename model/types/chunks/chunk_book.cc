@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -113,26 +114,40 @@ std::set<std::string> ChunkBook::ChunksOf(std::string_view series, const StreamR
   auto end = chunks_.upper_bound(ChunkFrom(series, range.last));
   std::set<std::string> names;
   size_t sure = 0;
-  while (begin != end && sure < range.count) {
+  // The entries of a chunk that overlaps later ones count once the walk has passed all of those.
+  std::multimap<std::string, size_t> by_last_reached;
+  while (begin != end) {
+    while (!by_last_reached.empty() && by_last_reached.begin()->first < begin->first) {
+      sure += by_last_reached.extract(by_last_reached.begin()).mapped();
+    }
+    if (sure >= range.count) break;
     const auto& [name, contents] = range.backwards ? *--end : *begin++;
     const size_t wanted = count(contents);
     if (contents.last_entry < range.first || wanted == 0) continue;
     names.insert(name);
     const bool is_within =
         (name > low || range.first.IsZero()) && contents.last_entry <= range.last;
-    if (is_within && !overlapping_.contains(name)) sure += wanted;
+    if (!is_within) continue;
+    if (range.backwards || !overlapping_.contains(name)) {
+      sure += wanted;
+    } else {
+      by_last_reached.emplace(ChunkFrom(series, contents.last_entry), wanted);
+    }
   }
   // Where it has stopped on its way back, the answer lies behind the chunks that it has not taken.
   const std::string from = range.backwards && begin != end ? end->first : low;
   auto name = overlapping_.lower_bound(std::string(series));
   for (; name != overlapping_.end() && *name < from; ++name) {
-    if (LastChunkReachedBy(*chunks_.find(*name)) >= from) names.insert(*name);
+    const auto& chunk = *chunks_.find(*name);
+    if (count(chunk.second) > 0 && LastChunkReachedBy(chunk) >= from) names.insert(*name);
   }
   return names;
 }
 
 std::set<std::string> ChunkBook::ChunksOf(const StreamRange& range) const {
-  return ChunksOf(kEntrySeries, range, [](const Contents& in) { return in.counts[Type::kStream]; });
+  return ChunksOf(kEntrySeries, range, [&](const Contents& in) {
+    return range.writer == 0 ? in.counts[Type::kStream] : in.writers.Of(range.writer).entries;
+  });
 }
 
 std::set<std::string> ChunkBook::ChunksOf(const PendingRange& range) const {

@@ -44,6 +44,12 @@ PendingCounts ReadPendingCounts(ByteReader* reader) {
   return pending;
 }
 
+// Writers take the place of the fingerprints, so that version 0.6 can still read such a summary.
+bool SummaryEndsWithWriters(const TypeCounts& counts) {
+  return counts[Type::kHash] + counts[Type::kSet] + counts[Type::kSortedSet] == 0 &&
+         counts[Type::kStream] > 0;
+}
+
 [[gnu::flatten]] bool FingerprintsDiffer(std::span<const uint32_t> fingerprints) {
   HashIndex earlier;
   earlier.Reserve(fingerprints.size());
@@ -153,6 +159,14 @@ std::string EncodeSummary(const ChunkSummary& summary) {
   AppendU64(&encoded, std::bit_cast<uint64_t>(summary.scores.lowest));
   AppendU64(&encoded, std::bit_cast<uint64_t>(summary.scores.highest));
   AppendPendingCounts(&encoded, contents.pending);
+  if (SummaryEndsWithWriters(contents.counts)) {
+    for (const WriterSums::Sum& sum : contents.writers.all()) {
+      AppendU64(&encoded, sum.writer);
+      AppendU64(&encoded, sum.entries);
+      AppendU64(&encoded, sum.digest);
+    }
+    return encoded;
+  }
   static_assert(std::endian::native == std::endian::little);
   encoded.append(reinterpret_cast<const char*>(summary.fingerprints.data()), fingerprint_bytes);
   return encoded;
@@ -172,6 +186,9 @@ std::optional<ChunkSummary> DecodeSummary(std::string_view encoded) {
   contents.last_entry = {.ms = reader.Varint(), .sequence = reader.Varint()};
   summary.scores = {std::bit_cast<double>(reader.U64()), std::bit_cast<double>(reader.U64())};
   contents.pending = ReadPendingCounts(&reader);
+  while (SummaryEndsWithWriters(contents.counts) && reader.ok() && !reader.AtEnd()) {
+    contents.writers.Add({.writer = reader.U64(), .entries = reader.U64(), .digest = reader.U64()});
+  }
   summary.fingerprints.resize(reader.rest().size() / sizeof(uint32_t));
   for (uint32_t& fingerprint : summary.fingerprints) fingerprint = reader.U32();
   if (!reader.AtEnd()) return std::nullopt;

@@ -117,6 +117,7 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
       if (!IsStreamEntry(sibling.field)) continue;
       const StreamId id = IdOfEntry(sibling.field);
       if (id < range.first || id > range.last) continue;
+      if (range.writer != 0 && OriginOfEntry(NameIn(sibling)).writer != range.writer) continue;
       const Seen one{&sibling, row};
       if (range.count != 1 || within.empty()) {
         within.push_back(one);

@@ -115,7 +115,7 @@ void RunXGroupCreate(const Call& call) {
   // Workers send this command whenever they start, so only a new group reads all consumers.
   Stream whole(&call.key);
   if (whole.groups().contains(name)) whole.RemoveGroup(name);
-  whole.Save(name, {.last = *last, .read = options->read});
+  whole.Save(name, whole.NewGroup(*last, options->read));
   call.reply.Status("OK");
 }
 
@@ -127,7 +127,7 @@ void RunXGroupSetId(const Call& call) {
   if (group == nullptr) return;
   const auto last = ReadGroupStart(call, stream, call.words[3]);
   if (!last) return;
-  group->last = *last;
+  group->MoveTo(*last);
   group->read = options->read;
   stream.Save(call.words[2], *group);
   call.reply.Status("OK");
@@ -179,7 +179,8 @@ size_t MostOf(int64_t count) {
                                        : kStreamDeliveredMax);
 }
 
-// What the consumer has and has not acknowledged, from behind `after` on.
+// What the consumer has and has not acknowledged, from behind `after` on. Entries that have the
+// same id share a pending entry, so here and in claims all of them are shown.
 void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after, size_t most) {
   const std::string_view consumer = call.words[3];
   AskForPending(call, {.first = NextOf(after).value_or(after), .count = most}, consumer);
@@ -188,7 +189,11 @@ void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after,
        entry != group->pending.end() && shown.size() < most; ++entry) {
     if (entry->second.consumer == consumer) shown.push_back(&*entry);
   }
-  call.reply.Array(shown.size());
+  size_t replies = 0;
+  for (auto* const entry : shown) {
+    replies += std::max<size_t>(stream->Range({entry->first, entry->first}).size(), 1);
+  }
+  call.reply.Array(replies);
   for (auto* const entry : shown) {
     const auto found = stream->Range({entry->first, entry->first});
     if (found.empty()) {
@@ -197,7 +202,7 @@ void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after,
       call.reply.NoArray();
       continue;
     }
-    ShowStreamEntry(call, found.front());
+    for (const Stream::Entry& each : found) ShowStreamEntry(call, each);
     entry->second.delivered_ms = StreamNowMs(call);
     ++entry->second.deliveries;
     stream->Save(call.words[2], entry->first, entry->second);
@@ -210,14 +215,11 @@ std::vector<Stream::Entry> FindIdleEntries(const Call& call, const Stream& strea
   std::vector<Stream::Entry> idle;
   size_t skipped = 0;
   for (const auto& [id, pending] : group.pending) {
-    if (idle.size() == most) break;
+    if (idle.size() >= most) break;
     const auto found = IsIdleFor(call, pending, idle_min_ms) ? stream.Range({id, id})
                                                              : std::span<const Stream::Entry>();
-    if (found.empty()) {
-      ++skipped;
-    } else {
-      idle.push_back(found.front());
-    }
+    if (found.empty()) ++skipped;
+    idle.insert(idle.end(), found.begin(), found.end());
   }
   AskForPending(call, {.count = most + 2 * skipped});
   return idle;
@@ -238,10 +240,11 @@ bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool a
   std::vector<Stream::Entry> claimed;
   if (idle_min_ms) claimed = FindIdleEntries(call, *stream, *group, *idle_min_ms, most);
   // A copy, because they move as the stream is written to.
-  std::vector<Stream::Entry> entries;
+  const size_t wanted = most - std::min(most, claimed.size());
+  std::vector<Stream::Entry> entries = stream->LateEntries(*group, wanted);
   if (const auto first = NextOf(group->last)) {
-    const auto range = stream->Range({.first = *first, .count = most - claimed.size()});
-    entries.assign(range.begin(), range.end());
+    const auto range = stream->Range({.first = *first, .count = wanted - entries.size()});
+    entries.insert(entries.end(), range.begin(), range.end());
   }
   if (claimed.empty() && entries.empty()) return false;
   call.reply.Array(claimed.size() + entries.size());
@@ -249,18 +252,20 @@ bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool a
     Redeliver(call, stream, entry, &group->pending[entry.id]);
   for (const Stream::Entry& entry : entries) {
     idle_min_ms ? ShowStreamEntry(call, entry, {0, 0}) : ShowStreamEntry(call, entry);
-    if (const auto passed = stream->PassedBy(*group); passed && entry.id != stream->last()) {
+    const auto passed = entry.id > group->last ? stream->PassedBy(*group) : std::nullopt;
+    group->last = std::max(group->last, entry.id);
+    if (passed && entry.id != stream->last()) {
       group->read = *passed + 1;
     } else if (stream->added() > 0) {
-      group->read = stream->AddedBy(entry.id);
+      group->read = stream->AddedBy(group->last);
     }
-    group->last = entry.id;
     if (acknowledged) continue;
     stream->Save(call.words[2], entry.id,
                  {.consumer = std::string(call.words[3]),
                   .delivered_ms = StreamNowMs(call),
                   .deliveries = 1});
   }
+  stream->NoteDeliveries(entries, group);
   stream->Save(call.words[2], *group);
   return true;
 }
@@ -447,13 +452,14 @@ bool Claim(const Call& call, Stream* stream, Pending* pending, StreamId id,
 
 void ShowClaimed(const Call& call, const Stream& stream, const std::vector<StreamId>& claimed,
                  bool ids_only) {
-  call.reply.Array(claimed.size());
+  std::vector<Stream::Entry> entries;
   for (const StreamId id : claimed) {
-    if (ids_only) {
-      call.reply.Bulk(TextOf(id));
-    } else {
-      ShowStreamEntry(call, stream.Range({id, id}).front());
-    }
+    const auto found = stream.Range({id, id});
+    entries.insert(entries.end(), found.begin(), ids_only ? found.begin() + 1 : found.end());
+  }
+  call.reply.Array(entries.size());
+  for (const Stream::Entry& entry : entries) {
+    ids_only ? call.reply.Bulk(TextOf(entry.id)) : ShowStreamEntry(call, entry);
   }
 }
 
@@ -495,7 +501,7 @@ void RunXClaim(const Call& call) {
     if (Claim(call, &stream, &pending->second, id, claiming)) claimed.push_back(id);
   }
   if (claiming.last > group->last) {
-    group->last = claiming.last;
+    group->MoveTo(claiming.last);
     stream.Save(call.words[2], *group);
   }
   Stream::Consumer consumer = SeeConsumer(call, stream);

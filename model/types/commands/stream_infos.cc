@@ -45,13 +45,20 @@ void ShowStreamFigures(const Call& call, const Stream& stream) {
   ShowId(call, "recorded-first-entry-id", stream.IdOf(kFirstEntry));
 }
 
-// How many entries the group has not read yet, as far as that is known.
+// Where the group stands, and how many entries it has not read yet, as far as that is known.
+// Exports take the id for the group's position, so it must not pass a late entry.
 void ShowProgress(const Call& call, const Stream& stream, const Stream::Group& group) {
   const auto show = [&](std::string_view name, std::optional<uint64_t> figure) {
     call.reply.Bulk(name);
     // As Redis has it, less than nothing where a group was told that it has read more.
     figure ? call.reply.Integer(static_cast<int64_t>(*figure)) : call.reply.Null();
   };
+  const StreamId until = stream.DeliveredUntil(group);
+  ShowId(call, "last-delivered-id", until);
+  if (until != group.last) {
+    show("entries-read", std::nullopt);
+    return show("lag", std::nullopt);
+  }
   show("entries-read", group.read);
   std::optional<uint64_t> read = stream.PassedBy(group);
   if (!read) read = stream.AddedBy(group.last);
@@ -88,7 +95,6 @@ void ShowFullGroup(const Call& call, const Stream& stream, const std::string& na
   call.reply.Map(7);
   call.reply.Bulk("name");
   call.reply.Bulk(name);
-  ShowId(call, "last-delivered-id", group.last);
   ShowProgress(call, stream, group);
   ShowFigure(call, "pel-count", static_cast<int64_t>(SumOf(counts)));
   call.reply.Bulk("pending");
@@ -165,7 +171,6 @@ void RunXInfoGroups(const Call& call) {
     call.reply.Bulk(entry->first);
     ShowFigure(call, "consumers", static_cast<int64_t>(group.consumers.size()));
     ShowFigure(call, "pending", static_cast<int64_t>(SumOf(stream.CountPending(entry->first))));
-    ShowId(call, "last-delivered-id", group.last);
     ShowProgress(call, stream, group);
   }
 }

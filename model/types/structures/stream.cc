@@ -8,7 +8,9 @@
 #include <fmt/compile.h>
 
 #include "base/bytes.h"
+#include "base/hash.h"
 #include "base/text/words.h"
+#include "model/types/chunks/chunks.h"
 
 namespace eddy::types {
 
@@ -56,6 +58,64 @@ std::string NameWith(char tag, std::string_view group) {
   return name;
 }
 
+// Of an element that begins with figures: their size. 0 for any other.
+size_t FigureBytesOf(char tag) {
+  if (tag == kInfoTag) return 2 * kIdBytes + kNumberBytes;
+  if (tag == kGroupTag) return kIdBytes + kNumberBytes;
+  return tag == kConsumerTag ? 2 * kNumberBytes : 0;
+}
+
+// The greatest of each figure. Their order is that of their bytes.
+std::string JoinFigures(char tag, std::span<const std::string_view> values) {
+  std::string joined(FigureBytesOf(tag), '\0');
+  for (size_t at = 0; at < joined.size();) {
+    const bool is_id = (tag == kInfoTag && at < 2 * kIdBytes) || (tag == kGroupTag && at == 0);
+    const size_t size = is_id ? kIdBytes : kNumberBytes;
+    for (const std::string_view value : values) {
+      const std::string_view theirs = value.substr(at, size);
+      if (theirs > std::string_view(joined).substr(at, size)) joined.replace(at, size, theirs);
+    }
+    at += size;
+  }
+  return joined;
+}
+
+std::string JoinStreamInfos(std::span<const std::string_view> values) {
+  StreamWriters writers;
+  for (const std::string_view value : values) {
+    writers.Join(StreamWriters::Decode(value.substr(FigureBytesOf(kInfoTag))));
+  }
+  std::string joined = JoinFigures(kInfoTag, values);
+  writers.AppendTo(&joined);
+  return joined;
+}
+
+std::string JoinStreamGroups(std::span<const std::string_view> values) {
+  std::vector<std::string_view> latest;
+  std::optional<GroupPosition> position;
+  bool has_position = false;
+  for (const std::string_view value : values) {
+    const auto stored = GroupPosition::Decode(value.substr(FigureBytesOf(kGroupTag)));
+    has_position |= stored.has_value();
+    ByteReader figures(value);
+    const GroupPosition theirs = stored.value_or(GroupPosition(ReadId(&figures)));
+    if (!position || theirs.moves() > position->moves()) {
+      position = theirs;
+      latest = {value};
+    } else if (theirs.moves() == position->moves()) {
+      position->Join(theirs);
+      latest.push_back(value);
+    }
+  }
+  std::string joined = JoinFigures(kGroupTag, latest);
+  if (has_position) position->AppendTo(&joined);
+  return joined;
+}
+
+bool EntryPrecedes(const Stream::Entry& a, const Stream::Entry& b) {
+  return std::pair(a.id, a.element->name) < std::pair(b.id, b.element->name);
+}
+
 }  // namespace
 
 std::string TextOf(StreamId id) { return fmt::format(FMT_COMPILE("{}-{}"), id.ms, id.sequence); }
@@ -90,39 +150,48 @@ std::string NameOfConsumer(std::string_view group, std::string_view consumer) {
 
 std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values) {
   const char tag = name.empty() ? '\0' : name[0];
-  std::string joined(values.back());
-  if (tag != kInfoTag && tag != kGroupTag && tag != kConsumerTag) return joined;
-  // Figures whose order is that of their bytes: ids, and numbers.
-  for (size_t at = 0; at < joined.size();) {
-    const bool is_id = (tag == kInfoTag && at < 2 * kIdBytes) || (tag == kGroupTag && at == 0);
-    const size_t size = is_id ? kIdBytes : kNumberBytes;
-    for (const std::string_view value : values) {
-      if (value.size() != joined.size()) continue;
-      const std::string_view theirs = value.substr(at, size);
-      if (theirs > std::string_view(joined).substr(at, size)) joined.replace(at, size, theirs);
-    }
-    at += size;
+  const auto is_short = [tag](std::string_view value) { return value.size() < FigureBytesOf(tag); };
+  if (FigureBytesOf(tag) == 0 || std::ranges::any_of(values, is_short)) {
+    return std::string(values.back());
   }
-  return joined;
+  if (tag == kInfoTag) return JoinStreamInfos(values);
+  return tag == kGroupTag ? JoinStreamGroups(values) : JoinFigures(tag, values);
+}
+
+void Stream::Group::MoveTo(StreamId id) {
+  last = id;
+  if (position) position->MoveTo(id);
 }
 
 // --- Reading
 
 Stream::Stream(Elements* key, Part part) : key_(*key) {
-  const Element* const info =
-      part == Part::kEnd && !key_.has_more() ? key_.Find({&kInfoTag, 1}) : nullptr;
+  const bool needs_only_info =
+      part == Part::kEnd && !key_.has_more() && ChunkLevels(key_.record().context()) == 0;
+  const Element* const info = needs_only_info ? key_.Find({&kInfoTag, 1}) : nullptr;
   if (info != nullptr) {
     Read(info);
     return;
   }
   if (part == Part::kAll) key_.AskForConsumers();
+  at_hand_ = key_.unseen_writers();
   for (const Element* element : key_.All()) {
     if (part == Part::kAll || !element->name.starts_with(kConsumerTag)) Read(element);
   }
   for (const auto& [group, counts] : key_.unseen_pending().groups()) groups_.try_emplace(group);
-  const auto order = [](const Entry& entry) { return std::pair(entry.id, entry.element->name); };
-  if (!std::ranges::is_sorted(entries_, {}, order)) std::ranges::sort(entries_, {}, order);
+  if (!std::ranges::is_sorted(entries_, EntryPrecedes)) std::ranges::sort(entries_, EntryPrecedes);
   last_ = std::max(last_, IdOf(kLastEntry));
+  // A merge can leave an outdated state of this leader's own writer, but all its entries are here.
+  for (auto& [id, writer] : writers_.by_id) {
+    if (writer.tenure != tenure()) continue;
+    writer.digest = at_hand_.Of(id).digest;
+    if (writer.last >= last_) continue;
+    key_.AskFor({.first = *NextOf(writer.last), .count = 1, .backwards = true, .writer = id});
+    for (const Entry& entry : entries_) {
+      if (OriginOfEntry(entry.element->name).writer != id) continue;
+      writer.last = std::max(writer.last, entry.id);
+    }
+  }
 }
 
 void Stream::Read(const Element* element) {
@@ -135,9 +204,11 @@ void Stream::Read(const Element* element) {
       last_ = ReadId(&value);
       deleted_max_ = ReadId(&value);
       added_ = value.BigEndian64();
+      writers_ = StreamWriters::Decode(value.rest());
       break;
     case kEntryTag:
       entries_.push_back({ReadId(&name), element});
+      at_hand_.Add(WriterSums::OfEntry(element->name));
       break;
     case kGroupTag: {
       Group& group = groups_[std::string(name.Bytes())];
@@ -145,6 +216,8 @@ void Stream::Read(const Element* element) {
       group.last = ReadId(&value);
       const uint64_t read = value.BigEndian64();
       if (read != kUnknown) group.read = read - 1;
+      group.position = GroupPosition::Decode(value.rest());
+      if (!group.position && tenure() != 0) group.position.emplace(group.last);
       break;
     }
     case kConsumerTag: {
@@ -171,6 +244,12 @@ Stream::Group* Stream::FindGroup(std::string_view name) {
   // What is left of one that was destroyed on one side of a partition, and used on the other.
   const bool is_there = found != groups_.end() && found->second.element != nullptr;
   return is_there ? &found->second : nullptr;
+}
+
+Stream::Group Stream::NewGroup(StreamId last, std::optional<uint64_t> read) const {
+  Group group{.last = last, .read = read};
+  if (tenure() != 0) group.position.emplace(last);
+  return group;
 }
 
 Stream::Consumer Stream::ReadConsumer(std::string_view group, std::string_view name) const {
@@ -218,6 +297,64 @@ std::optional<uint64_t> Stream::PassedBy(const Group& group) const {
   return std::max<uint64_t>(*group.read, added_ - std::min<uint64_t>(added_, size()));
 }
 
+uint64_t Stream::DifferenceOf(uint64_t writer) const {
+  const StreamWriter expected = writers_.Of(writer);
+  const uint64_t difference = at_hand_.Of(writer).digest - expected.digest;
+  if (difference == 0) return 0;
+  // An entry that arrives together with the writer's new state leaves the difference as it is.
+  std::string last;
+  AppendId(&last, expected.last);
+  return Hash64(last, difference) | 1;
+}
+
+std::vector<Stream::Entry> Stream::LateEntries(const Group& group, size_t count) const {
+  std::vector<Entry> late;
+  if (!group.position || count == 0) return late;
+  for (const WriterSums::Sum& sum : at_hand_.all()) {
+    const StreamWriter writer = writers_.Of(sum.writer);
+    const uint64_t difference = DifferenceOf(sum.writer);
+    const StreamRange within{
+        .first = writer.first,
+        .last = difference == 0 ? std::min(writer.last, group.last) : group.last,
+        .count = count,
+        .writer = sum.writer};
+    const size_t enough = late.size() + count;
+    for (const StreamRange& gap : group.position->Gaps(within, difference)) {
+      key_.AskFor(gap);
+      auto entry = std::ranges::lower_bound(entries_, gap.first, {}, &Entry::id);
+      for (; entry != entries_.end() && entry->id <= gap.last && late.size() < enough; ++entry) {
+        if (OriginOfEntry(entry->element->name).writer == sum.writer) late.push_back(*entry);
+      }
+      if (late.size() == enough) break;
+    }
+  }
+  std::ranges::sort(late, EntryPrecedes);
+  late.resize(std::min(late.size(), count));
+  return late;
+}
+
+StreamId Stream::DeliveredUntil(const Group& group) const {
+  const std::vector<Entry> late = LateEntries(group, 1);
+  return late.empty() ? group.last : *Before(late.front().id);
+}
+
+void Stream::NoteDeliveries(std::span<const Entry> entries, Group* group) const {
+  if (!group->position || entries.empty()) return;
+  for (const Entry& entry : entries) {
+    group->position->NoteDelivery(OriginOfEntry(entry.element->name), entry.id);
+  }
+  // Another writer may have an entry with the same id as the last one.
+  const StreamId passed = *Before(entries.back().id);
+  for (const WriterSums::Sum& sum : at_hand_.all()) {
+    const uint64_t difference = DifferenceOf(sum.writer);
+    const StreamId known = difference == 0 ? writers_.Of(sum.writer).last : kStreamIdMax;
+    group->position->NoteSearch(sum.writer, std::min(passed, known), difference);
+  }
+  group->position->ForgetWriters([&](uint64_t writer) {
+    return !writers_.by_id.contains(writer) && at_hand_.Of(writer).entries == 0;
+  });
+}
+
 // --- Changes
 
 void Stream::SaveInfo() {
@@ -225,13 +362,29 @@ void Stream::SaveInfo() {
   AppendId(&value, last_);
   AppendId(&value, deleted_max_);
   AppendBigEndian64(&value, added_);
+  writers_.AppendTo(&value);
   key_.Set(Type::kStream, std::string_view(&kInfoTag, 1), std::move(value));
+}
+
+void Stream::AddOrigin(StreamId id, Random* random, std::string* name) {
+  auto own = std::ranges::find(writers_.by_id, tenure(),
+                               [](const auto& each) { return each.second.tenure; });
+  if (own == writers_.by_id.end()) {
+    const StreamWriter first{.tenure = tenure(), .first = id, .last = {}};
+    own =
+        writers_.by_id.insert_or_assign(Hash64(*name, random->Next() + tenure()) | 1, first).first;
+  }
+  AppendU64(name, own->first);
+  AppendShortId(name, std::exchange(own->second.last, id));
+  own->second.digest += DigestOfEntry(*name);
+  at_hand_.Add(WriterSums::OfEntry(*name));
 }
 
 void Stream::Add(StreamId id, std::span<const std::string_view> fields, Random* random) {
   std::string name(1, kEntryTag);
   AppendId(&name, id);
   AppendU32(&name, static_cast<uint32_t>(random->Next()));
+  if (tenure() != 0 && id > writers_.reused_until) AddOrigin(id, random, &name);
   key_.Set(Type::kStream, name, PackWords(fields));
   entries_.push_back({id, key_.Find(name)});
   last_ = id;
@@ -260,9 +413,25 @@ size_t Stream::TrimWithReferences(const StreamRange& range) {
   return RemoveEntries(gone);
 }
 
+void Stream::RemoveEntry(const Entry& entry) {
+  const WriterSums::Sum sum = WriterSums::OfEntry(entry.element->name);
+  at_hand_.Subtract(sum);
+  const auto writer = writers_.by_id.find(sum.writer);
+  if (writer != writers_.by_id.end()) writer->second.digest -= sum.digest;
+  key_.Remove(entry.element);
+}
+
+void Stream::ForgetWriters(StreamId removed) {
+  std::erase_if(writers_.by_id, [&](const auto& each) {
+    const auto& [id, writer] = each;
+    return writer.tenure != tenure() && writer.last <= removed && at_hand_.Of(id).entries == 0;
+  });
+}
+
 size_t Stream::RemoveEntries(std::span<const Entry> gone) {
   if (gone.empty()) return 0;
-  for (const Entry& entry : gone) key_.Remove(entry.element);
+  for (const Entry& entry : gone) RemoveEntry(entry);
+  ForgetWriters(gone.back().id);
   const auto begin = entries_.begin() + (gone.data() - entries_.data());
   entries_.erase(begin, begin + std::ssize(gone));
   SaveInfo();
@@ -273,16 +442,22 @@ void Stream::AskForReferences(StreamId first, StreamId last) const {
   for (const auto& [name, group] : groups_) AskFor({name, {first, last}});
 }
 
-bool Stream::HasReferences(StreamId id) const {
-  return std::ranges::any_of(groups_, [id](const auto& named) {
+bool Stream::HasReferences(const Entry& entry) const {
+  const uint64_t writer = entry.element == nullptr ? 0 : OriginOfEntry(entry.element->name).writer;
+  const StreamRange only{.first = entry.id, .last = entry.id, .writer = writer};
+  return std::ranges::any_of(groups_, [&](const auto& named) {
     const Group& group = named.second;
-    return group.element != nullptr && (id > group.last || group.pending.contains(id));
+    if (group.element == nullptr) return false;
+    if (entry.id > group.last || group.pending.contains(entry.id)) return true;
+    return writer != 0 && group.position &&
+           !group.position->Gaps(only, DifferenceOf(writer)).empty();
   });
 }
 
 bool Stream::IsReferenced(StreamId id) const {
   AskForReferences(id, id);
-  return HasReferences(id);
+  const auto is_referenced = [this](const Entry& entry) { return HasReferences(entry); };
+  return is_referenced({id, nullptr}) || std::ranges::any_of(Range({id, id}), is_referenced);
 }
 
 void Stream::RemoveReferences(std::span<const StreamId> ids) {
@@ -306,8 +481,11 @@ size_t Stream::TrimUnreferenced(StreamRange range) {
     const auto entries = Range(range);
     if (!entries.empty()) AskForReferences(entries.front().id, entries.back().id);
     for (const Entry& entry : entries) {
-      if (gone.size() == wanted || HasReferences(entry.id)) continue;
-      if (gone.insert(entry.element).second) key_.Remove(entry.element);
+      if (gone.size() == wanted || HasReferences(entry) || !gone.insert(entry.element).second) {
+        continue;
+      }
+      RemoveEntry(entry);
+      ForgetWriters(entry.id);
     }
     if (entries.size() < range.count) break;
   }
@@ -318,6 +496,9 @@ size_t Stream::TrimUnreferenced(StreamRange range) {
 
 void Stream::SetLast(StreamId last, std::optional<uint64_t> added,
                      std::optional<StreamId> deleted_max) {
+  if (last < last_ && (tenure() != 0 || !writers_.by_id.empty())) {
+    writers_.reused_until = std::max(writers_.reused_until, last_);
+  }
   last_ = last;
   if (added) added_ = *added;
   if (deleted_max) deleted_max_ = *deleted_max;
@@ -330,6 +511,7 @@ void Stream::Save(std::string_view name, const Group& group) {
   std::string value;
   AppendId(&value, group.last);
   AppendBigEndian64(&value, group.read ? *group.read + 1 : kUnknown);
+  if (group.position) group.position->AppendTo(&value);
   key_.Set(Type::kStream, NameWith(kGroupTag, name), std::move(value));
 }
 

@@ -1,15 +1,19 @@
 // What the elements of a stream say (model/types/elements.h). Each is named by a letter and what
 // follows:
 //
-//   'i'                            last id, greatest id that was deleted, how many were ever added
-//   'e' id salt                    an entry: its fields and values, packed (base/text/words.h)
-//   'g' group                      id that was delivered last, how many were read by then
+//   'i'                            last id, greatest id that was deleted, how many were ever added,
+//                                  [writers]
+//   'e' id salt [origin]           an entry: its fields and values, packed (base/text/words.h)
+//   'g' group                      id that was delivered last, how many were read by then,
+//                                  [position]
 //   'c' group consumer             when it asked last, and when it was given something last
 //   'p' group id                   an entry that a consumer has and has not acknowledged
 //
 // Ids are 16 bytes whose order is theirs, names of groups have their length before them. The salt
 // keeps entries apart that two sides of a partition have given one id: both stay. Of what both
 // sides say of 'i', 'g' and 'c' each figure is the greater one; of 'p' the later delivery counts.
+// The parts in brackets are written only where replicas can diverge, from disk format 21 on
+// (stream_writers.h, group_position.h). Without them, the last delivered id alone decides.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +27,9 @@
 
 #include "base/random.h"
 #include "model/types/elements.h"
+#include "model/types/structures/group_position.h"
 #include "model/types/structures/stream_id.h"
+#include "model/types/structures/stream_writers.h"
 
 namespace eddy::types {
 
@@ -67,9 +73,13 @@ class Stream {
   struct Group {
     StreamId last;
     std::optional<uint64_t> read;  // nullopt: nobody knows
+    std::optional<GroupPosition> position = {};
     const Element* element = nullptr;
     std::map<std::string, Consumer, std::less<>> consumers = {};
     std::map<StreamId, Pending> pending = {};  // has only what AskFor was told for sure
+
+    // The group has read all entries up to this id, and no others.
+    void MoveTo(StreamId id);
   };
 
   enum class Part : uint8_t {
@@ -95,6 +105,8 @@ class Stream {
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   // Null: there is none.
   Group* FindGroup(std::string_view name);
+  // To be saved.
+  Group NewGroup(StreamId last, std::optional<uint64_t> read) const;
   // A new one if there is none. Requires Part::kAll, or that the command's words after the key are
   // these two.
   Consumer ReadConsumer(std::string_view group, std::string_view name) const;
@@ -102,6 +114,14 @@ class Stream {
   void AskFor(PendingRange range) const { key_.AskForPending(std::move(range)); }
   // Of all pending entries of a group that is in groups(), asked for or not.
   PendingCounts::ByConsumer CountPending(std::string_view group) const;
+
+  // The first entries up to the group's last id that it has not delivered, because they have
+  // arrived later. Ascending.
+  std::vector<Entry> LateEntries(const Group& group, size_t count) const;
+  // The group's last id, or a lower one if a reader that continues from it would miss late entries.
+  StreamId DeliveredUntil(const Group& group) const;
+  // Requires the first of the group's undelivered entries, ascending. The caller saves the group.
+  void NoteDeliveries(std::span<const Entry> entries, Group* group) const;
 
   // Requires an id greater than last().
   void Add(StreamId id, std::span<const std::string_view> fields, Random* random);
@@ -140,7 +160,15 @@ class Stream {
   void Read(const Element* element);
   void AskForReferences(StreamId first, StreamId last) const;
   // Requires that they were asked for.
-  bool HasReferences(StreamId id) const;
+  bool HasReferences(const Entry& entry) const;
+  uint64_t tenure() const { return key_.is_edited() ? key_.terms().tenure : 0; }
+  // As in GroupPosition.
+  uint64_t DifferenceOf(uint64_t writer) const;
+  // Appends the origin to the name of a new entry.
+  void AddOrigin(StreamId id, Random* random, std::string* name);
+  void RemoveEntry(const Entry& entry);
+  // Forgets the other writers that have no entries left up to this one, which was removed.
+  void ForgetWriters(StreamId removed);
   // Requires a part of what Range has returned. Returns its size.
   size_t RemoveEntries(std::span<const Entry> gone);
   void SaveInfo();
@@ -149,6 +177,8 @@ class Stream {
   StreamId last_;
   StreamId deleted_max_;
   uint64_t added_ = 0;
+  StreamWriters writers_;
+  WriterSums at_hand_;  // of all entries, seen or not; incomplete with Part::kEnd
   std::vector<Entry> entries_;
   std::map<std::string, Group, std::less<>> groups_;
 };

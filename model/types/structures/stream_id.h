@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/hash.h"
 
 namespace eddy::types {
 
@@ -21,12 +22,21 @@ struct StreamId {
 };
 inline constexpr StreamId kStreamIdMax = {UINT64_MAX, UINT64_MAX};
 
+inline void AppendShortId(std::string* out, StreamId id) {
+  AppendVarint(out, id.ms);
+  AppendVarint(out, id.sequence);
+}
+inline StreamId ReadShortId(ByteReader* reader) {
+  return {.ms = reader->Varint(), .sequence = reader->Varint()};
+}
+
 // The first so many entries between two ids, or the last.
 struct StreamRange {
   StreamId first = {};
   StreamId last = kStreamIdMax;
   size_t count = SIZE_MAX;
   bool backwards = false;
+  uint64_t writer = 0;  // only its entries count; 0: all do
 
   friend auto operator<=>(const StreamRange&, const StreamRange&) = default;
 };
@@ -55,6 +65,20 @@ inline StreamId IdOfEntry(std::string_view field) {
   if (IsPendingEntry(field)) reader.Bytes();
   return {.ms = reader.BigEndian64(), .sequence = reader.BigEndian64()};
 }
+
+// As in model/types/structures/stream_writers.h.
+struct EntryOrigin {
+  uint64_t writer = 0;  // 0: the entry has no origin
+  StreamId previous = {};
+};
+// These take the name of an entry, which is its field without the first byte.
+inline EntryOrigin OriginOfEntry(std::string_view name) {
+  constexpr size_t kTagIdAndSaltBytes = 21;
+  if (name.size() <= kTagIdAndSaltBytes) return {};
+  ByteReader reader(name.substr(kTagIdAndSaltBytes));
+  return {.writer = reader.U64(), .previous = ReadShortId(&reader)};
+}
+inline uint64_t DigestOfEntry(std::string_view name) { return Hash64(name); }
 
 inline std::string_view ConsumerOfPending(std::string_view value) {
   return ByteReader(value).Bytes();

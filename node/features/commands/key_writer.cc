@@ -7,6 +7,7 @@
 #include "model/tables/item_edit.h"
 #include "model/types/string_notes.h"
 #include "node/features/commands/delete_needs_primary.h"
+#include "node/features/commands/tenure.h"
 #include "node/features/leaders/full_replicas.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/log/database_logs.h"
@@ -171,6 +172,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .writes_receipts = true,
                                    .allows_notes = true,
                                    .is_upgraded = context.is_upgraded(),
+                                   .tenure = TenureFor(node_, context, coordination, bucket),
                                    .marks_removals = coordination.logged},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;

@@ -11,6 +11,7 @@
 #include "base/text/words.h"
 #include "model/types/command.h"
 #include "node/features/commands/chunks/large_command.h"
+#include "node/features/commands/tenure.h"
 #include "node/features/log/database_logs.h"
 #include "node/inbox.h"
 #include "storage/records/key.h"
@@ -173,6 +174,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .writes_notes = !properties.one_order(),
                          .allows_notes = true,
                          .is_upgraded = context.is_upgraded(),
+                         .tenure = TenureFor(node_, context, run.coordination(), properties),
                          .marks_removals = run.coordination().logged};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;

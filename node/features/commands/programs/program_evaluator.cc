@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/limits.h"
+#include "node/features/commands/tenure.h"
 #include "node/features/log/database_logs.h"
 #include "ring/token.h"
 #include "storage/features/voted/chunk_log.h"
@@ -77,6 +78,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .writes_notes = !bucket.one_order(),
                                .allows_notes = true,
                                .is_upgraded = context.is_upgraded(),
+                               .tenure = TenureFor(node_, context, run.coordination(), bucket),
                                .marks_removals = run.coordination().logged};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());

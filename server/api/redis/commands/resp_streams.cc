@@ -96,7 +96,7 @@ std::optional<StreamRead> ReadStreamRead(const RespCall& call) {
   if (const std::string bucket = in_group ? call.Request({}).bucket : "";
       in_group && call.front.RunsInSeveralRegions(bucket)) {
     call.Error(fmt::format(
-        "ERR a consumer group would skip the entries of other regions: use a database from 1 to "
+        "ERR a consumer group would deliver an entry in each region: use a database from 1 to "
         "15, or give this one a home with 'eddyctl bucket set {} home=REGION'",
         bucket));
     return std::nullopt;

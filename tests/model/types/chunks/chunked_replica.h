@@ -121,6 +121,7 @@ class ChunkedReplica {
   std::chrono::milliseconds ttl{0};
   std::optional<uint8_t> region;
   bool allows_notes = false;
+  uint64_t tenure = 0;
   bool marks_removals = false;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
@@ -142,6 +143,7 @@ class ChunkedReplica {
         .ttl = ttl,
         .random = ++randoms_,
         .allows_notes = allows_notes,
+        .tenure = tenure,
         .marks_removals = marks_removals};
   }
   lattice::Excerpt ExcerptOf(const std::string& chunk) {
