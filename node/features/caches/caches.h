@@ -20,8 +20,8 @@
 //
 // A bucket can exceed that bound in these cases:
 //   - Each node may have one write under way that is larger than its share of the credit.
-//   - A script is expected to add one key of average size, and more is noticed only when it has
-//     run. With noeviction, up to 256 pipelined scripts count as one.
+//   - In a bucket that evicts, a single script is expected to add one key of average size, and
+//     more is noticed only when it has run.
 //   - Writes from other regions do not wait, so the backlog after a cut can overfill the bucket.
 //   - After all replicas of a partition have started, or when a bucket with keys gets its first
 //     limit, those keys count only once the nodes have read them in the background. A first limit

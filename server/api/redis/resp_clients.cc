@@ -110,7 +110,7 @@ const RespBatchLimits* RespClients::BatchingOfCache(uint32_t database) {
       std::min<uint64_t>(limits.bytes_max, size_limits_.Of(database).bytes / kBatchesInCache);
   limits.is_cache = true;
   limits.bytes_of_command = RespBatchLimits::kBytesOfKey / 2;
-  limits.takes_all_writes = events_.any();
+  limits.takes_all_writes = events_.any() && size_limits_.Of(database).evicts();
   return &limits;
 }
 

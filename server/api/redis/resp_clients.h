@@ -160,7 +160,7 @@ class RespClients {
   CountingLimit counting_limit;
   // They live as long as this object.
   const RespBatchLimits* BatchingOf(uint32_t database) {
-    return size_limits_.Of(database).evicts() ? BatchingOfCache(database) : &batch_limits;
+    return size_limits_.Of(database).bytes > 0 ? BatchingOfCache(database) : &batch_limits;
   }
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.

@@ -126,6 +126,16 @@ class CacheTest(CacheCase):
         self.assertEqual(client.pipeline().delete(*stored[:20]).execute(), [20])
         self.assertTrue(client.set("again", VALUE))
 
+    def test_noeviction_holds_for_pipelined_scripts(self):
+        client = self.configure(10, "noeviction")
+        pipeline = client.pipeline(transaction=False)
+        for key in self.names("made", 3 * LIMIT_KEYS):
+            pipeline.eval("return redis.call('SET', KEYS[1], string.rep('x', 10000))", 1, key)
+        replies = pipeline.execute(raise_on_error=False)
+        stored = replies.count(b"OK")
+        self.assertTrue(0.95 * LIMIT_KEYS <= stored <= 1.1 * LIMIT_KEYS, stored)
+        self.assertEqual(sum("maxmemory" in str(reply) for reply in replies), len(replies) - stored)
+
     def test_scripts_that_write_more_than_they_bring_wait_too(self):
         client = self.configure(8, "allkeys-lru")
         self.set_all(client, self.names("first", 2 * LIMIT_KEYS), VALUE)

@@ -38,7 +38,7 @@ struct RespBatchLimits {
   size_t reply_bytes_max = kBytesMax;
   size_t in_flight_max = 4;  // batches of one connection
 
-  // For a database that evicts keys.
+  // For a database with a size limit, whether it evicts keys or not.
   bool is_cache = false;
   size_t bytes_of_command = 0;  // besides its key and its words
   // Its leader publishes the keyspace events of batches only.

@@ -13,6 +13,7 @@
 #include "base/text/base64.h"
 #include "base/text/words.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "node/features/commands/write_size.h"
 #include "node/routing/bucket.h"
 #include "ring/token.h"
@@ -28,6 +29,8 @@ namespace eddy::server {
 namespace {
 
 constexpr size_t kListsMax = 8;
+// Enough for a program that stores its arguments, and little of a small database's credit.
+constexpr uint32_t kFirstProgramReservation = 1024;
 
 // Among the commands, and none of them: an older node refuses them.
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
@@ -165,12 +168,21 @@ class BatchedOwnWrites {
   bool has_ended_ = false;
 };
 
-// Answers with what the program has answered, unless that lacks a script or a list of keys.
+// Answers with what the program has answered, unless that lacks a script, a list of keys or room.
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
                    const std::vector<std::string>& keys, const std::string& reply) {
   if (program.named != nullptr && reply == kRespLacksScript) {
     RespProgram again = program;
     again.commands[0] = RespInlineScript(program.commands[0], *std::exchange(again.named, nullptr));
+    RespBringProgram(std::move(way), host, std::move(again), keys);
+    return;
+  }
+  if (reply.starts_with(kRespReserveMore)) {
+    const std::string_view number = std::string_view(reply).substr(kRespReserveMore.size());
+    const auto needed = types::ParseInteger(number.substr(0, number.find('\r')));
+    RespProgram again = program;
+    // Twice as much, because the next run may add more than the last one.
+    again.reserved_bytes = 2 * static_cast<uint32_t>(needed.value_or(INT32_MAX));
     RespBringProgram(std::move(way), host, std::move(again), keys);
     return;
   }
@@ -231,6 +243,11 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
       FinishProgram(std::move(way), host, program, keys, output.reply);
       co_return;
     }
+  }
+  // Where no key is evicted, nothing would correct an estimate that was too low.
+  const RespSizeLimits::Limit& limit = host.clients->size_limits().Of(program.database);
+  if (limit.bytes > 0 && !limit.evicts() && program.may_grow && !program.reserved_bytes) {
+    program.reserved_bytes = kFirstProgramReservation;
   }
   BeginOwnWrites(host, program);
   // Whether they must lie together the node knows.

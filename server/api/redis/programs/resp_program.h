@@ -69,8 +69,8 @@ struct RespProgram {
   bool may_grow = true;                 // false by node::kNoGrowthMark, which Pack omits
   bool has_steps = false;               // its sender, of format 15, goes key by key after kTooLarge
   std::vector<std::string> parts = {};  // of a batch, which has no commands (resp_batch.h)
-  // In a cache, of a batch or of several scripts: what they may add beyond their own size. It is
-  // packed as node::kReserveMark.
+  // In a database with a size limit: what it may add beyond its own size. It is packed as
+  // node::kReserveMark.
   std::optional<uint32_t> reserved_bytes = {};
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;
@@ -120,6 +120,9 @@ bool RespSaysReplyIsTooLarge(std::string_view reply);
 inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
 // The whole reply of a program that names a script which the node lacks: nothing was done.
 inline constexpr std::string_view kRespLacksScript = "-EDDYSOURCE\r\n";
+// The start of the reply of a script or transaction that has added more than it has reserved:
+// nothing was done. The number of bytes follows.
+inline constexpr std::string_view kRespReserveMore = "-EDDYRESERVE ";
 // The whole reply of a program whose predecessor is not known to have run: nothing was done.
 inline constexpr std::string_view kRespTooEarly = "-EDDYEARLY\r\n";
 // Of its reply: the keys of this pattern are to be listed, and it is to run again with them.

@@ -631,6 +631,10 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     ReserveNearLimit(&output.reply, kRecordBytesMax);
     output.reply += reply;
   }
+  if (input.keys->added_bytes() > added_bytes_max) {
+    const int64_t needed = input.keys->added_bytes() - added_bytes_max + *program.reserved_bytes;
+    return undone(fmt::format("{}{}\r\n", kRespReserveMore, needed));
+  }
   RespQuoteScriptReply(&output.reply);
   AppendDigests(program, input.keys, &digests);
   if (!digests.empty() && program.tracked) digests.push_back(run.OverwrittenReads());
