@@ -148,7 +148,7 @@ void Background::Receive(OpContext& context, PeerIndex from, const wire::HintNot
 }
 
 void Background::CountKeys(OpContext& context, const Origin& origin, std::string bucket,
-                           MonotonicTime deadline, NodeId complete_replica) {
+                           MonotonicTime deadline, const wire::ListAction& list) {
   if (errands_.full()) {
     return AnswerError(context, origin, {Code::kBusy, "too many operations"}, 0, 0);
   }
@@ -162,7 +162,8 @@ void Background::CountKeys(OpContext& context, const Origin& origin, std::string
   };
   auto& count =
       errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys, deadline, answer);
-  count.Trust(complete_replica);
+  count.Trust(list.complete_replica);
+  count.CountAt(list.log_time);
   errands_.Settle(context, count, count.Begin(context));
 }
 

@@ -75,7 +75,7 @@ class Background {
   void Receive(OpContext& context, PeerIndex from, const wire::HintNotice& notice);
   // For a client (node/features/listing/key_count.h).
   void CountKeys(OpContext& context, const Origin& origin, std::string bucket,
-                 MonotonicTime deadline, NodeId complete_replica);
+                 MonotonicTime deadline, const wire::ListAction& list);
   void PeerUp(OpContext& context, PeerIndex peer) {
     anti_entropy_.PeerUp(context.now.monotonic, peer);
     hints_.announcer().PeerUp(context, peer);

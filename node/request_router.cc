@@ -227,8 +227,7 @@ void RequestRouter::List(OpContext& context, const Origin& origin, wire::ClientR
   const Duration wait = std::max<Duration>(request.deadline, node_.options.deadline_default);
   const MonotonicTime deadline = context.now.monotonic + std::min(wait, node_.options.deadline_max);
   if (list.count) {
-    return background_.CountKeys(context, origin, std::move(request.bucket), deadline,
-                                 list.complete_replica);
+    return background_.CountKeys(context, origin, std::move(request.bucket), deadline, list);
   }
   const BucketProperties& bucket = node_.buckets.Find(request.bucket);
   const unsigned partition_bits = node_.topology.layout().partition_bits();

@@ -135,6 +135,7 @@ struct ListAction {
   uint64_t listing = 0;          // that is to end
   uint64_t generation = 0;       // records with a lower one are flushed; the node sets it
   NodeId complete_replica = {};  // its count needs no quorum; the node sets it
+  WallTime log_time = {};        // keys expire by it; the node sets it. Zero: by the clock
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };
@@ -272,7 +273,7 @@ struct ClientReply {
   bool is_outline = false;  // `result` is a wire::Outline, and the values are left out
   // Of a client in a session: what it has seen of the key now. Empty: no more than before.
   std::string seen = {};
-  // With the record of a key in a replicated log: the log's time, which decides what has expired.
+  // With a record or a ListingReply of a replicated log: its time, which decides what has expired.
   WallTime read_at = {};
   // None of the key's primary replicas has answered, only fallback nodes.
   bool no_primary = false;

@@ -495,6 +495,7 @@ struct CountRequest {
   uint64_t op = 0;
   std::string bucket;
   ring::Epoch epoch = 0;
+  WallTime log_time = {};  // as in ListAction
 
   friend bool operator==(const CountRequest&, const CountRequest&) = default;
 };

@@ -374,7 +374,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 27:
       return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
     case 28:
-      return CountRequest{op, MakeBytes(random, 1, 64), static_cast<uint32_t>(op % 7)};
+      return CountRequest{op, MakeBytes(random, 1, 64), static_cast<uint32_t>(op % 7),
+                          WallTime(WallTime::duration(op % 5))};
     case 29:
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
     case 30:

@@ -119,7 +119,8 @@ Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& re
 
 Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request) {
   const auto bucket = ToBytesAlways(builder, request.bucket);
-  return flat::CreateCountRequest(*builder, bucket, request.epoch);
+  return flat::CreateCountRequest(*builder, bucket, request.epoch,
+                                  request.log_time.time_since_epoch().count());
 }
 
 Offset<flat::CountReply> ToBody(FlatBufferBuilder* builder, const CountReply& reply) {
@@ -309,8 +310,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat) {
-  return CountRequest{
-      .op = op, .bucket = std::string(FromBytes(flat.bucket())), .epoch = flat.epoch()};
+  return CountRequest{.op = op,
+                      .bucket = std::string(FromBytes(flat.bucket())),
+                      .epoch = flat.epoch(),
+                      .log_time = WallTime(WallTime::duration(flat.log_time_ms()))};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountReply& flat) {

@@ -13,12 +13,13 @@ namespace eddy::node {
 
 namespace {
 
-storage::StoreVerb CountVerbOf(const OpContext& context, std::string bucket) {
+storage::StoreVerb CountVerbOf(const OpContext& context, std::string bucket, WallTime log_time) {
   const auto time = static_cast<uint64_t>(context.now.monotonic.time_since_epoch().count());
-  return {
-      .key = {},
-      .action = storage::CensusVerb{storage::BucketCount{
-          .bucket = std::move(bucket), .now = context.now.wall, .random = Random(time).Next()}}};
+  return {.key = {},
+          .action = storage::CensusVerb{
+              storage::BucketCount{.bucket = std::move(bucket),
+                                   .now = log_time == WallTime() ? context.now.wall : log_time,
+                                   .random = Random(time).Next()}}};
 }
 
 // The tokens that the bucket's keys can have.
@@ -62,10 +63,12 @@ Progress KeyCount::AskAll(OpContext& context) {
   }
   for (const PeerIndex replica : awaited_) {
     if (replica == kSelf) {
-      context.effects.verbs.push_back(CountVerbOf(context, bucket_));
+      context.effects.verbs.push_back(CountVerbOf(context, bucket_, log_time_));
       context.effects.verbs.back().id = id();
     } else {
-      context.Send(replica, wire::CountRequest{.op = id(), .bucket = bucket_, .epoch = epoch_});
+      context.Send(replica,
+                   wire::CountRequest{
+                       .op = id(), .bucket = bucket_, .epoch = epoch_, .log_time = log_time_});
     }
   }
   return awaited_.empty() ? Decide(context) : Progress::kUnderWay;
@@ -185,7 +188,7 @@ void ServeCount(OpContext& context, Errands& errands, PeerIndex from, wire::Coun
     return context.Send(from, wire::CountReply{.op = request.op, .refused = true, .counts = {}});
   }
   errands.Ask(
-      context, CountVerbOf(context, std::move(request.bucket)),
+      context, CountVerbOf(context, std::move(request.bucket), request.log_time),
       [from, op = request.op](OpContext& later, storage::StoreResult result) {
         later.Send(from,
                    wire::CountReply{

@@ -51,6 +51,8 @@ class KeyCount final : public Errand {
 
   // This replica has applied all acknowledged writes, so its count is settled by itself.
   void Trust(NodeId replica) { trusted_ = replica; }
+  // As wire::ListAction::log_time.
+  void CountAt(WallTime log_time) { log_time_ = log_time; }
   Progress Begin(OpContext& context);
   Progress OnStore(OpContext& context, storage::StoreResult result) override;
   Progress OnCountReply(OpContext& context, PeerIndex from, const wire::CountReply& reply) override;
@@ -94,6 +96,7 @@ class KeyCount final : public Errand {
   const MonotonicTime deadline_;
   Done done_;
   NodeId trusted_;
+  WallTime log_time_;
 
   std::vector<Partition> partitions_;
   ring::Epoch epoch_ = 0;  // of their replicas

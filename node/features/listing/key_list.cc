@@ -62,6 +62,7 @@ RangePage::Range RangeOfKeys(std::string_view bucket, const wire::ListAction& ac
           .end = storage::FirstKeyAfter(ring::TokensOf(partition, partition_bits).last.value),
           .rows_max = std::min<uint32_t>(action.limit + 1, wire::kSegmentRowsMax),
           .generation = action.generation,
+          .log_time = action.log_time,
           .prefix = action.prefix,
           .all_records = action.all_records};
 }
@@ -98,7 +99,8 @@ std::string KeyListOf(std::string_view bucket, const RangePage::Range& range,
   size_t values = 1;
   types::ReplyWriter writer(&keys);
   for (const RangePage::Row& row : rows) {
-    const std::string_view type = ListedTypeOf(row, now);
+    const std::string_view type =
+        ListedTypeOf(row, range.log_time == WallTime() ? now : range.log_time);
     writer.Bulk(storage::DecodeKey(row.key)->key);
     if (!type.empty()) writer.Status(type);
     values += type.empty() ? 1U : 2U;

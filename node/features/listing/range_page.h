@@ -47,6 +47,7 @@ class RangePage {
     bool descends = false;
     bool asks_everyone = false;
     uint64_t generation = 0;   // as in wire::ListAction
+    WallTime log_time = {};    // likewise
     std::string prefix = {};   // likewise
     bool all_records = false;  // likewise
     bool values = true;        // as in wire::RangeAction

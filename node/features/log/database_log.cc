@@ -293,6 +293,7 @@ void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply re
   if (has_all_records()) result.complete_replica = context.peers.IdOf(kSelf);
   result.may_lose_log = WritesThrough() && MayRead() && clearings_.empty();
   reply.reply.result = result.Encode();
+  reply.reply.read_at = TimeAt(context.now.wall);
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
   if (MayRead() && !messages_.is_tracked()) ReviewTracking(context.now, &entry);
   entry.awaits_apply = true;

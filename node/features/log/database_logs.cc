@@ -105,6 +105,7 @@ void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRe
     const ListingReply applied = ListingReply::Decode(reply.result);
     list.generation = applied.flush_generation;
     list.complete_replica = applied.complete_replica;
+    list.log_time = reply.read_at;
     if (list.count && list.generation != 0) {
       return Answer(later, origin,
                     {.error = Error{Code::kUnavailable, "the counts still include flushed keys"}});
