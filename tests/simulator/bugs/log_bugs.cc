@@ -85,6 +85,7 @@ void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message) {
   if (!IsOfLogs(bug)) return;
   if (auto* const answer = std::get_if<wire::ForwardReply>(message)) {
     if (bug == PlantedBug::kListingMissesChange) DropListedChanges(&answer->reply.result);
+    if (bug == PlantedBug::kListingByOwnClock) answer->reply.read_at = {};
   }
   if (auto* const write = std::get_if<wire::WriteRequest>(message)) {
     if (const std::string key = LogKeyIn(*write); !key.empty()) PlantInVote(bug, key, write);

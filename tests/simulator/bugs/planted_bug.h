@@ -134,6 +134,8 @@ enum class PlantedBug : uint16_t {
   kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
   kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
   kExpiryIsValue,      // a change of the expiry writes the value again
+  kGroupKeepsOnlyId,   // a consumer group remembers only the last id that it has delivered
+  kBlindUpdateLasts,   // a blind update does not take the expiry of its siblings
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
   kRemovalsUntold,        // nobody tells an old disk that tombstones were removed since
@@ -303,6 +305,7 @@ enum class PlantedBug : uint16_t {
   kGenerationLost,       // a page of records does not show which were written after a clearing
   kSummaryIgnoresClearing,  // a chunk index counts the chunks that a clearing has deleted
   kListingMissesChange,     // KEYS is not corrected by the writes during its walk
+  kListingByOwnClock,       // listings and counts do not use the log's time
   kBatchFollowsPartial,     // a batch runs although its predecessor has stopped early
   kReplyInLaterEntry,       // a new leader finds an entry without its long replies
   kRowKeepsReplies,         // every vote carries all unconfirmed replies and messages
@@ -450,6 +453,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "fallback-at-once",
                         "derived-is-new",
                         "expiry-is-value",
+                        "group-keeps-only-id",
+                        "blind-update-lasts",
                         "tokens-rounded",
                         "generation-unchecked",
                         "removals-untold",
@@ -609,6 +614,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "generation-lost",
                         "summary-ignores-clearing",
                         "listing-misses-change",
+                        "listing-by-own-clock",
                         "batch-follows-partial",
                         "reply-in-later-entry",
                         "row-keeps-replies",
@@ -714,6 +720,9 @@ inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
                                                 PlantedBug::kHintCountsAsVote,
                                                 PlantedBug::kGrowthUnreserved,
                                                 PlantedBug::kReserveIgnored,
+                                                PlantedBug::kGroupKeepsOnlyId,
+                                                PlantedBug::kBlindUpdateLasts,
+                                                PlantedBug::kListingByOwnClock,
                                                 PlantedBug::kNoFence,
                                                 PlantedBug::kFenceInMemory,
                                                 PlantedBug::kCopyBeforeFence,

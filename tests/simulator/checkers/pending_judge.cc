@@ -1,5 +1,7 @@
 #include "tests/simulator/checkers/pending_judge.h"
 
+#include <optional>
+
 #include <fmt/core.h>
 
 #include "model/types/command.h"
@@ -22,6 +24,23 @@ std::vector<std::string> EntryIdsIn(std::string_view reply) {
     }
   }
   return ids;
+}
+
+// The ids that the group delivers from now on; nullopt: there is no such group.
+std::optional<std::set<std::string>> IdsLeftToDeliver(lattice::Record stream) {
+  const std::vector<std::string_view> read = {"XREADGROUP", "",  kConsumerGroup, "last",
+                                              ">",          "0", "NOACK"};
+  types::EditTerms terms = types::kScratchTerms;
+  terms.now = WallTime();
+  terms.dots = types::DotsFor(read);
+  std::set<std::string> left;
+  for (;; terms.first_counter += terms.dots) {
+    const std::string reply = types::Edit(read, terms, &stream);
+    if (types::ReplyReader(reply).Next()->kind == types::ReplyKind::kError) return std::nullopt;
+    const std::vector<std::string> ids = EntryIdsIn(reply);
+    if (ids.empty()) return left;
+    left.insert(ids.begin(), ids.end());
+  }
 }
 
 }  // namespace
@@ -63,6 +82,14 @@ std::string PendingJudge::Check(std::string_view record, bool calm) const {
   const std::vector<std::string_view> all = {"XPENDING", "", kConsumerGroup, "-", "+", "1000000"};
   const std::vector<std::string> ids = EntryIdsIn(types::Look(all, *stream, WallTime(), 0));
   const std::set<std::string> pending(ids.begin(), ids.end());
+  if (const auto left = IdsLeftToDeliver(*stream)) {
+    const std::vector<std::string_view> range = {"XRANGE", "", "-", "+"};
+    for (const std::string& id : EntryIdsIn(types::Look(range, *stream, WallTime(), 0))) {
+      if (!left->contains(id) && !pending.contains(id) && !tried_.contains(id)) {
+        return fmt::format("a consumer group has skipped the entry {}", id);
+      }
+    }
+  }
   std::set<std::string> seen;
   for (const std::string& id : delivered_) {
     if (!pending.contains(id) && !tried_.contains(id)) {

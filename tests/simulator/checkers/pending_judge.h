@@ -1,6 +1,7 @@
 // Consumers of one group of a stream, who read its entries and acknowledge some. In the end every
-// entry that a consumer was given is pending, unless somebody has tried to acknowledge it. While
-// all is well, no entry is given twice, and an acknowledged one is not pending.
+// entry that a consumer was given is pending, unless somebody has tried to acknowledge it, and the
+// group still delivers all others. While all is well, no entry is given twice, and an acknowledged
+// one is not pending.
 #pragma once
 
 #include <cstdint>

@@ -123,6 +123,14 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         if (UnpackWords(edit->words)->front().contains("EXPIRE")) edit->terms.writes_notes = false;
       }
       return true;
+    case PlantedBug::kGroupKeepsOnlyId:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->terms.tenure = 0;
+      return true;
+    case PlantedBug::kBlindUpdateLasts:
+      if (auto* blind = std::get_if<storage::PutVerb>(&verb->action)) {
+        blind->sibling.metadata = blind->sibling.metadata.WithBlindMark(false);
+      }
+      return true;
     case PlantedBug::kLeaderUnsynced:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->others.clear();
       return true;

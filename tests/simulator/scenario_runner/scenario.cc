@@ -174,10 +174,13 @@ void ScenarioParser::ParseBucket(Words& words) {
       has.bytes_max = words.TakeNumber("bytes-max", 1, 1'000'000'000);
     } else if (word == "volatile-lru") {
       has.eviction = node::EvictionPolicy::kVolatileLru;
+    } else if (word == "noeviction") {
+      has.eviction = node::EvictionPolicy::kNoEviction;
     } else {
       words.Wrong(
           fmt::format("{} is no property of a bucket: those are n, r, w, pr, pw, lww, "
-                      "strict, linearizable, log, ttl, siblings-max, bytes-max and volatile-lru",
+                      "strict, linearizable, log, ttl, siblings-max, bytes-max, volatile-lru "
+                      "and noeviction",
                       Quoted(word)));
     }
   }

@@ -6,6 +6,7 @@
 //   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order" | "no-link-reports"
 //           | "bucket" NAME [n N] [r N] [w N] [pr N] [pw N] [lww] [strict] [ttl TIME]
 //                      [siblings-max N] [linearizable] [log] [bytes-max N] [volatile-lru]
+//                      [noeviction]
 //           | "machine" NODE NODE..         cores of one machine; each is n0, n1, .. or a spare
 //           | "place" KEY "on" NAME..       names the nodes in the order of KEY's preference list
 //           | "anti-entropy every" TIME | "reap after" TIME | "hints at most" N "bytes"
@@ -29,7 +30,7 @@
 //           | "repeat" N, steps in which $ stands for 1 to N, "end"
 //   request = ("put" KEY VALUE | "get" KEY | "delete" KEY | "script" access..) "at" NODE
 //             [r N] [w N] [pr N] [pw N] [strict] [seen NAME] [keep NAME] [expires TIME]
-//             [within TIME] [as NAME]
+//             [within TIME] [for-update] [as NAME]
 //   access  = "read" KEY | "write" KEY VALUE      the script's reply has the values that it read
 //   redis   = "redis" WORD.. [";" WORD..].. "at" NODE ["as" NAME]
 //             a pipeline for database 0, whose bucket is "redis"; its reply is its last command's.
@@ -148,6 +149,7 @@ struct RequestStep {
   std::string keep;                  // the name for the context of the reply; empty: none
   std::optional<Duration> deadline;  // otherwise the node's own
   std::optional<std::chrono::milliseconds> expires_in;
+  bool for_update = false;
   std::string name;     // for await and retry; may be empty
   bool awaited = true;  // false: the next step follows at once
 };

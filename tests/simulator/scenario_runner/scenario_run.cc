@@ -254,6 +254,8 @@ void ScenarioRun::Do(const RequestStep& step) {
       put.expires_at = kWallAtStart + now + *step.expires_in;
     }
     request.action = std::move(put);
+  } else if (step.for_update) {
+    request.action = wire::GetAction{.for_update = true};
   } else if (step.kind == RequestStep::Kind::kDelete) {
     request.action = wire::DeleteAction{.context = std::move(context)};
   } else if (step.kind == RequestStep::Kind::kScript) {

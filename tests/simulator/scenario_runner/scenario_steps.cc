@@ -168,6 +168,8 @@ Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
         words.Wrong(fmt::format("no context named {} was kept before: say 'keep NAME' with a get",
                                 Quoted(request.seen)));
       }
+    } else if (word == "for-update" && request.kind == RequestStep::Kind::kGet) {
+      request.for_update = true;
     } else if (word == "keep") {
       request.keep = words.Take("a name for the context");
     } else if (word == "within") {
@@ -179,7 +181,7 @@ Action ScenarioParser::ParseRequest(Words& words, bool awaited) {
     } else {
       words.Wrong(
           fmt::format("{} is no option of {}: those are r, w, pr, pw, strict, seen, keep, "
-                      "expires, within and as",
+                      "expires, within, for-update and as",
                       Quoted(word), verb));
     }
   }
