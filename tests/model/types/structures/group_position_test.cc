@@ -195,9 +195,9 @@ TEST_F(GroupPositionTest, ReadsFewChunksWhereThoseOfTwoSidesOverlap) {
 // Three replicas: one forgets a writer whose chunks it lacks, and another has its earlier state.
 TEST_F(GroupPositionTest, FindsEntriesBeyondAnOutdatedStateOfTheirWriter) {
   ChunkedReplica c = StreamLeader(3);
-  for (uint64_t id = 1; id <= 4; ++id) AddJob(&a_, id);
+  for (uint64_t id = 1; id <= 5; ++id) AddJob(&a_, id);
   c.Join(a_, nullptr);
-  for (uint64_t id = 5; id <= 8; ++id) AddJob(&a_, id);
+  for (uint64_t id = 6; id <= 9; ++id) AddJob(&a_, id);
   b_.rows[""] = a_.rows[""];
   AddJob(&b_, 20);
   b_.Run({"XTRIM", "s", "MAXLEN", "0"});
@@ -210,13 +210,13 @@ TEST_F(GroupPositionTest, FindsEntriesBeyondAnOutdatedStateOfTheirWriter) {
   ChunkedReplica d = StreamLeader(4);
   d.Join(c, nullptr);
   a_.Join(c, nullptr);
-  EXPECT_THAT(TakeJobs(&c), ElementsAre("5", "6", "7", "8"));
+  EXPECT_THAT(TakeJobs(&c), ElementsAre("6", "7", "8", "9"));
   AddJob(&a_, 40);
   d.Join(a_, nullptr);
-  d.rows.erase(ChunkFrom(kEntrySeries, {5, 0}));
+  d.rows.erase(ChunkFrom(kEntrySeries, {6, 0}));
   EXPECT_THAT(TakeJobs(&d), ElementsAre("40"));
   d.Join(a_, nullptr);
-  EXPECT_THAT(TakeJobs(&d), ElementsAre("5", "6", "7", "8"));
+  EXPECT_THAT(TakeJobs(&d), ElementsAre("6", "7", "8", "9"));
 }
 
 TEST(GroupPosition, ContinuesAGroupThatHasOnlyALastId) {
