@@ -35,9 +35,9 @@ std::string EncodeContextToken(const lattice::CausalContext& context, std::strin
 inline constexpr lattice::Interval kNoValueMark{
     .actor = {.high = 0x7265616400000000, .low = 0}, .after = 0, .last = 1};
 
-// The mark of a read for an update that has not seen the key's expiry (model/types/structures/blind_update.h).
-// It travels in the token, so that every client passes it on to its put. `shown`: the expiry that
-// the read has shown, which the put may repeat; WallTime::max() for none.
+// The mark of a read for a blind update (model/types/structures/blind_update.h). It travels in the
+// token, so that every client passes it on to its put. `shown`: the expiry that the read has shown,
+// which the put may repeat; WallTime::max() for none.
 lattice::Interval BlindReadMark(WallTime shown);
 // That expiry; nullopt: the token has no such mark.
 std::optional<WallTime> BlindReadIn(std::string_view token);

@@ -6,7 +6,7 @@
 //   terms    = (index(bytes) term(bytes) is-ordered(1 byte))+ stamp(16 bytes)
 //
 // The terms are the value of a last entry, whose name is the byte 7F, which no user can give.
-// An empty first entry with the name 01 marks a blind update (model/types/structures/blind_update.h).
+// An empty first entry named 01 marks a blind update (model/types/structures/blind_update.h).
 #pragma once
 
 #include <compare>

@@ -28,8 +28,8 @@ bool ShowsText(const lattice::Record& record, const wire::GetAction& action, Wal
   return action.words.empty() && types::Elements(record, now).type() == types::Type::kString;
 }
 
-// Of a partial read for an update. Unless it shows a value that knows the key's expiry, the put that
-// follows must not end that expiry.
+// Of a partial read for an update. Unless it shows a value that knows the key's expiry, the put
+// that follows must not end that expiry.
 void MarkBlindRead(const Coordination& read, const lattice::Record& record,
                    wire::ClientReply* reply) {
   std::optional<WallTime> last;

@@ -1,4 +1,4 @@
-// Consumer groups of a stream whose replicas have been apart, and whose records arrive in any order.
+// Consumer groups of a stream whose replicas diverge, and whose records arrive in any order.
 #include <algorithm>
 #include <array>
 #include <set>
