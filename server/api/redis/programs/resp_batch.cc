@@ -139,8 +139,11 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
     }
     auto result = RunBatchPart(host, of_part, batch, part);
     if (result && result->waits_as) return output;
+    // Without eviction even the last part must fit. Sent alone, it reserves what it needs.
+    const bool overfills = input.keys->added_bytes() > added_bytes_max &&
+                           !host.clients->size_limits().Of(batch.database).evicts();
     // The keys cannot undo one part without those before it.
-    if (!result ||
+    if (!result || overfills ||
         (has_several && (input.keys->taken_back() || result->reply.size() > kValueBytesMax))) {
       input.keys->TakeBack();
       return {.reply = std::string(kRespOneByOne)};
