@@ -9,7 +9,7 @@ eddy_library(eddy_node
           background/scrubber.cc
           health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc
           hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc hinted_handoff/hint_notices.cc
-          moves/epoch_fence.cc moves/move_notices.cc moves/partition_mover.cc moves/whole_ring_move.cc
+          moves/epoch_fence.cc moves/move_notices.cc moves/partition_mover.cc
           quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
           quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
           quorum/write_context.cc quorum/writes.cc

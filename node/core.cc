@@ -338,7 +338,6 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice) {
   health_.Receive(context.now.monotonic, from, notice);
-  layouts_.NoteReadElsewhere(context, notice.layout);
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {

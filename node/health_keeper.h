@@ -55,7 +55,7 @@ class HealthKeeper {
   // Tells the leadership how fit this node is now. The next two do that as well.
   void UpdateStanding();
   void FollowLeaderSettings();
-  // From now on, reads use this version of the layout.
+  // From now on, requests are placed at this epoch.
   void ReadBy(uint64_t layout);
 
   // As in Node.

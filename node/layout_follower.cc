@@ -56,9 +56,8 @@ void LayoutFollower::Follow(OpContext& context, BucketTable table) {
   regions_.Follow(context);
   background_.FollowLimits(context);
   if (!owners_change) return;
-  whole_ring_.ForgetFill();
   background_.FollowBuckets(context);
-  if (topology_.moves_by_partition()) mover_.Follow(context.now.monotonic);
+  if (view_.layouts) mover_.Follow(context.now.monotonic);
 }
 
 void LayoutFollower::Follow(OpContext& context, cluster::View view) {
@@ -96,43 +95,30 @@ void LayoutFollower::BelieveSilentNeighbours(MonotonicTime now) {
 
 void LayoutFollower::FollowLayouts(OpContext& context) {
   const ring::LayoutHistory& history = *view_.layouts;
-  const bool by_partition = history.table() != nullptr;
-  const uint64_t reading = by_partition ? history.ReadBySome() : whole_ring_.Reading();
-  const std::tuple going_by(history.oldest().version(), history.newest().version(), reading,
-                            history.steps(), view_.member);
-  if (going_by_ == going_by) return;
-  going_by_ = going_by;
-  health_.ReadBy(by_partition ? history.epoch() : reading);
-  topology_.Follow(history, reading);
+  if (followed_ && followed_->first == history.table() && followed_->second == view_.member) return;
+  followed_.emplace(history.table(), view_.member);
+  health_.ReadBy(history.epoch());
+  topology_.Follow(history);
   commands_.blocking().NoteNewLeaders();
   leases_.FollowMembers(context);
   background_.Follow(context);
   regions_.Follow(context);
-  by_partition ? mover_.Follow(context.now.monotonic) : whole_ring_.Follow(reading);
-}
-
-void LayoutFollower::NoteReadElsewhere(OpContext& context, uint64_t layout) {
-  if (!topology_.moves_by_partition() && whole_ring_.NoteReadElsewhere(layout)) {
-    FollowLayouts(context);
-  }
+  mover_.Follow(context.now.monotonic);
 }
 
 std::optional<NodeMoves> LayoutFollower::Moves() const {
-  if (!topology_.moves_by_partition() || topology_.settled()) return std::nullopt;
+  if (topology_.settled()) return std::nullopt;
   return mover_.Describe(peers_);
 }
 
 void LayoutFollower::ReportProgress(OpContext& context, bool is_idle) {
   report_.emptied_by = 0;
   if (!view_.member) return;
-  const bool by_partition = topology_.moves_by_partition();
-  by_partition ? mover_.Tick(context, &report_) : whole_ring_.Advance(context, &report_.progress);
+  mover_.Tick(context, &report_);
   const uint64_t newest = topology_.newest().version();
-  const bool emptied =
-      topology_.IsLeaving(kSelf) &&
-      (by_partition ? mover_.HasGivenUpAll() : whole_ring_.HasFinished(peers_.IdOf(kSelf))) &&
-      leases_.confirmed() && background_.handover().done() && context.hints.empty() &&
-      regions_.all_sent();
+  const bool emptied = topology_.IsLeaving(kSelf) && mover_.HasGivenUpAll() &&
+                       leases_.confirmed() && background_.handover().done() &&
+                       context.hints.empty() && regions_.all_sent();
   if (!emptied) return;
   const MonotonicTime now = context.now.monotonic;
   if (!closing_ || closing_->version != newest) closing_ = {newest, now};

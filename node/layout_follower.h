@@ -5,7 +5,7 @@
 
 #include <cstdint>
 #include <optional>
-#include <tuple>
+#include <utility>
 
 #include "node/background.h"
 #include "node/cluster/view.h"
@@ -13,7 +13,6 @@
 #include "node/features/regions/regions.h"
 #include "node/health_keeper.h"
 #include "node/moves/partition_mover.h"
-#include "node/moves/whole_ring_move.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
 
@@ -43,9 +42,6 @@ class LayoutFollower {
   std::optional<NodeMoves> Moves() const;
   PartitionMover& mover() { return mover_; }
 
-  // A peer reads by this version of the layout, and may take over keys by it before gossip has
-  // brought the news.
-  void NoteReadElsewhere(OpContext& context, uint64_t layout);
   // Call these two at every tick. `is_idle`: no request is in flight.
   void ReportProgress(OpContext& context, bool is_idle);
   // Accepts the doubts of gossip that Follow has put off.
@@ -65,7 +61,7 @@ class LayoutFollower {
 
   // Accepts what is new in this view about the health of the others.
   void Believe(MonotonicTime now, const cluster::View& view);
-  // Does nothing if only the progress of other members has changed, as in most views.
+  // Does nothing if the layouts have not changed, as in most views.
   void FollowLayouts(OpContext& context);
   bool RefuseIfAboutToLeave(OpContext& context, const Origin& origin) const;
 
@@ -80,14 +76,11 @@ class LayoutFollower {
   Commands& commands_;
   Regions& regions_;
 
-  const MoveParts parts_{node_, leases_, background_, commands_, regions_};
-  PartitionMover mover_{parts_};
-  WholeRingMove whole_ring_{parts_};
+  PartitionMover mover_{MoveParts{node_, leases_, background_, commands_, regions_}};
   cluster::Report report_;
   std::optional<Closing> closing_;
-  // What the topology was made from: the oldest and the newest live version, the version for reads,
-  // the steps of partitions, and whether this node is a member.
-  std::optional<std::tuple<uint64_t, uint64_t, uint64_t, uint64_t, bool>> going_by_;
+  // What the topology was made from, and whether this node is a member.
+  std::optional<std::pair<ring::PartitionTable, bool>> followed_;
 };
 
 }  // namespace eddy::node

@@ -33,8 +33,8 @@ std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> membe
 
 std::vector<bool> PartitionsUsing(const LayoutHistory& history, const Layout& layout) {
   std::vector<bool> uses;
-  if (history.table() == nullptr || layout.version() == history.newest().version()) return uses;
-  for (const PartitionState& state : history.table()->states()) {
+  if (layout.version() == history.newest().version()) return uses;
+  for (const PartitionState& state : history.table().states()) {
     uses.push_back(state.serving == layout.version() || state.former == layout.version());
   }
   return uses;

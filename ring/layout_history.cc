@@ -1,6 +1,6 @@
 #include "ring/layout_history.h"
 
-#include <tuple>
+#include <optional>
 #include <utility>
 
 #include <fmt/core.h>
@@ -12,11 +12,33 @@ namespace eddy::ring {
 namespace {
 
 constexpr uint64_t kFormatWithProgress = 1;
-constexpr uint64_t kFormatWithTable = 3;  // 2 is a ProgressNote
+constexpr uint64_t kFormatOfProgressNote = 2;
+constexpr uint64_t kFormatWithTable = 3;
+
+// Without a table, writes went to all live layouts. A member read by a new one only after all had
+// copied their data for it, and stored that before it told the others. So the newest layout that
+// any member read by is complete, and it is later than all that some member may have dropped.
+std::optional<PartitionTable> ConvertMemberProgress(ByteReader* reader,
+                                                    std::span<const Layout> live) {
+  uint64_t serving = live.front().version();
+  for (uint64_t left = reader->Varint(); left > 0 && reader->ok(); --left) {
+    const NodeId member{reader->BigEndian64(), reader->BigEndian64()};
+    const uint64_t acked = reader->Varint();
+    const uint64_t synced = reader->Varint();
+    const uint64_t reading = reader->Varint();
+    if (live.back().Find(member) == nullptr ||
+        std::max({acked, synced, reading}) > live.back().version()) {
+      return std::nullopt;
+    }
+    serving = std::max(serving, reading);
+  }
+  return PartitionTable(live, serving);
+}
 
 }  // namespace
 
-LayoutHistory::LayoutHistory(Layout only) : progress_(only) { live_.push_back(std::move(only)); }
+LayoutHistory::LayoutHistory(Layout only)
+    : live_{std::move(only)}, table_(live_, newest().version()) {}
 
 const Layout* LayoutHistory::Find(uint64_t version) const {
   if (version < oldest().version() || version > newest().version()) return nullptr;
@@ -38,55 +60,23 @@ bool LayoutHistory::RemovesMembers() const {
   });
 }
 
-uint64_t LayoutHistory::SyncedByAll() const {
-  const uint64_t least = progress_.ReachedByAll(&LayoutProgress::synced, live_);
-  const bool is_common = progress_.ReachedBySome(&LayoutProgress::synced, live_) == least;
-  return is_common ? least : oldest().version();
-}
-
-uint64_t LayoutHistory::ReadBySome() const {
-  // Once one member reads by a layout, all hold what it gives them and write to it.
-  return table_ ? table_->OldestServing()
-                : progress_.ReachedBySome(&LayoutProgress::reading, live_);
-}
-
-Status LayoutHistory::CheckNext(const Layout& next) const {
-  if (next.version() != newest().version() + 1 || next.origin() != origin()) {
+Status LayoutHistory::Add(Target next) {
+  if (next.layout.version() != newest().version() + 1 || next.layout.origin() != origin()) {
     return Fail(Code::kConflict, fmt::format("layout version {} does not follow version {}",
-                                             next.version(), newest().version()));
+                                             next.layout.version(), newest().version()));
   }
   if (IsFull()) return Fail(Code::kBusy, fmt::format("{} layouts are live already", live_.size()));
-  return {};
-}
-
-Status LayoutHistory::Add(Layout next) {
-  if (table_) return Add(Target{.layout = std::move(next)});
-  if (Status ok = CheckNext(next); !ok) return ok;
-  live_.push_back(std::move(next));
-  progress_.ForgetStrangers(newest());
-  DropUnread();
-  return {};
-}
-
-Status LayoutHistory::Add(Target next) {
-  if (Status ok = CheckNext(next.layout); !ok) return ok;
-  if (!table_) table_.emplace(newest());
-  progress_ = {};
-  table_->Retarget(next.departed);
+  table_.Retarget(next.departed);
   live_.push_back(std::move(next.layout));
-  DropUnread();
   return {};
 }
 
 void LayoutHistory::Apply(const PartitionSteps& steps) {
-  table_->Apply(steps);
-  DropUnread();
-}
-
-bool LayoutHistory::Advance(NodeId member, LayoutProgress progress) {
-  if (table_ || !progress_.Advance(member, progress, newest())) return false;
-  DropUnread();
-  return true;
+  table_.Apply(steps);
+  const uint64_t used = table_.OldestInUse();
+  if (std::erase_if(live_, [&](const Layout& layout) { return layout.version() < used; }) > 0) {
+    table_.ForgetDeparted(live_);
+  }
 }
 
 Result<bool> LayoutHistory::Join(const LayoutHistory& other) {
@@ -101,44 +91,24 @@ Result<bool> LayoutHistory::Join(const LayoutHistory& other) {
                   fmt::format("its layout version {} is not ours", layout.version()));
     }
   }
-  if (table_ || other.table_) {
-    // Each decision includes all before it. Only a layout without a vote can follow an earlier
-    // table, and it prevails because the members that knew the later one are lost.
-    const bool is_news =
-        std::tuple(other.newest().version(), other.table_) > std::tuple(newest().version(), table_);
-    if (is_news) *this = other;
-    return is_news;
-  }
-  const LayoutHistory before = *this;
-  // Each side's oldest is live because all had reached it, so nobody needs what is older.
-  const uint64_t first = std::max(oldest().version(), other.oldest().version());
-  const uint64_t last = std::max(newest().version(), other.newest().version());
-  std::vector<Layout> live;
-  for (uint64_t version = first; version <= last; ++version) {
-    const Layout* layout = Find(version);
-    live.push_back(layout != nullptr ? *layout : *other.Find(version));
-  }
-  live_ = std::move(live);
-  progress_.Join(other.progress_);
-  progress_.ForgetStrangers(newest());
-  return !(*this == before);
-}
-
-void LayoutHistory::DropUnread() {
-  const uint64_t read = table_ ? table_->OldestInUse() : ReadByAll();
-  if (read == oldest().version()) return;
-  if (!table_ && AckedByAll() < newest().version() && RemovesMembers()) return;
-  std::erase_if(live_, [&](const Layout& layout) { return layout.version() < read; });
-  if (table_) table_->ForgetDeparted(live_);
+  // Each decision includes all before it. Only a layout without a vote can follow an earlier table,
+  // and it prevails because the members that knew the later one are lost.
+  const bool is_news = other.table_ > table_;
+  if (is_news) *this = other;
+  return is_news;
 }
 
 std::string LayoutHistory::Encode() const {
   std::string out;
-  AppendVarint(&out, table_ ? kFormatWithTable : kFormatWithProgress);
+  AppendVarint(&out, kFormatWithTable);
   AppendVarint(&out, live_.size());
   for (const Layout& layout : live_) AppendBytes(&out, layout.Encode());
-  table_ ? table_->AppendTo(&out) : progress_.AppendTo(&out);
+  table_.AppendTo(&out);
   return out;
+}
+
+bool LayoutHistory::IsProgressNote(std::string_view bytes) {
+  return ByteReader(bytes).Varint() == kFormatOfProgressNote;
 }
 
 Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes, std::span<const Layout> known) {
@@ -154,7 +124,7 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes, std::span<co
                             "node",
                             format, kFormatWithTable));
   }
-  LayoutHistory history;
+  std::vector<Layout> live;
   const uint64_t count = reader.Varint();
   if (!reader.ok() || count == 0) return corrupt("its layouts");
   for (uint64_t i = 0; i < count; ++i) {
@@ -162,22 +132,18 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes, std::span<co
     const auto same = std::ranges::find(known, encoded, &Layout::Encode);
     auto layout = same != known.end() ? Result<Layout>(*same) : Layout::Decode(encoded);
     if (!layout) return std::unexpected(layout.error());
-    if (i > 0 && (layout->version() != history.newest().version() + 1 ||
-                  layout->origin() != history.origin())) {
+    if (i > 0 && (layout->version() != live.back().version() + 1 ||
+                  layout->origin() != live.back().origin() ||
+                  layout->partition_bits() != live.back().partition_bits())) {
       return corrupt("its layouts do not follow each other");
     }
-    history.live_.push_back(*std::move(layout));
+    live.push_back(*std::move(layout));
   }
-  if (format == kFormatWithTable) {
-    history.table_ = PartitionTable::Read(&reader, history.live_);
-    if (!history.table_) return corrupt("its partitions");
-  } else {
-    auto progress = MemberProgress::Read(&reader, history.newest());
-    if (!progress) return corrupt("a member's progress");
-    history.progress_ = *std::move(progress);
-  }
+  auto table = format == kFormatWithTable ? PartitionTable::Read(&reader, live)
+                                          : ConvertMemberProgress(&reader, live);
+  if (!table) return corrupt("the state of its moves");
   if (!reader.AtEnd()) return corrupt("it ends too early or too late");
-  return history;
+  return LayoutHistory(std::move(live), *std::move(table));
 }
 
 }  // namespace eddy::ring

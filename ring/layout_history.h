@@ -1,6 +1,5 @@
 // The layouts that a cluster uses at one time: one as a rule, and more while data moves. A table
-// says which of them each partition uses (ring/partition_table.h). Until the first change after an
-// upgrade from version 0.5, the members' progress takes its place (ring/member_progress.h).
+// says which of them each partition uses (ring/partition_table.h).
 //
 // A value that its copies join, so it may travel in any order and any number of times. Invariant:
 // live versions follow each other without a gap, and have one origin.
@@ -8,16 +7,15 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/status.h"
 #include "ring/layout.h"
-#include "ring/member_progress.h"
 #include "ring/partition_table.h"
 
 namespace eddy::ring {
@@ -41,59 +39,47 @@ class LayoutHistory {
   bool IsHalfFull() const { return LayoutBytes() >= kLayoutBytesMax / 2; }
   // Whether a member of an older live layout is missing in the newest one, and has not departed.
   bool RemovesMembers() const;
-  bool HasDeparted(NodeId member) const { return table_ && table_->HasDeparted(member); }
+  bool HasDeparted(NodeId member) const { return table_.HasDeparted(member); }
   // Null: not live.
   const Layout* Find(uint64_t version) const;
 
-  // Null: the members' progress moves all partitions together.
-  const PartitionTable* table() const { return table_ ? &*table_ : nullptr; }
-  uint64_t steps() const { return table_ ? table_->steps() : 0; }
-  Epoch epoch() const { return static_cast<Epoch>(newest().version() + steps()); }
-  // A version that all partitions have reached for their reads, or may use for them at once.
-  uint64_t ReadBySome() const;
-
-  // These are only for a history without a table.
-  LayoutProgress ProgressOf(NodeId member) const { return progress_.Of(member); }
-  uint64_t AckedByAll() const { return progress_.ReachedByAll(&LayoutProgress::acked, live_); }
-  // A member copies only for the newest layout and may skip others, so all must name the same one.
-  uint64_t SyncedByAll() const;
-  uint64_t ReadByAll() const { return progress_.ReachedByAll(&LayoutProgress::reading, live_); }
-  // A member has come so far, at least. True: that is news.
-  bool Advance(NodeId member, LayoutProgress progress);
+  const PartitionTable& table() const { return table_; }
+  uint64_t steps() const { return table_.steps(); }
+  Epoch epoch() const { return table_.epoch(); }
 
   // The next version was decided. kConflict: it does not follow the newest one, or has another
   // origin. kBusy: IsFull.
-  Status Add(Layout next);
-  // Likewise, and the history has a table from now on. Its proposer knew that every member had
-  // finished with the older layouts of a history without one.
   Status Add(Target next);
-  // Requires a table.
+  Status Add(Layout next) { return Add(Target{.layout = std::move(next)}); }
   void Apply(const PartitionSteps& steps);
-  // What another member knows. kWrongCluster: of another cluster; kConflict: it has other contents
-  // of a version than we have, which no two members should ever see. Otherwise whether it told us
-  // anything. The order in which news is joined makes no difference; so no layout is dropped here,
-  // since who knows less of the members would drop more.
+  // Takes over what another member knows if that is later, and returns whether it was.
+  // kWrongCluster: of another cluster; kConflict: it has other contents of a version than we have,
+  // which no two members should ever see.
   Result<bool> Join(const LayoutHistory& other);
-  // Drops the layouts that nobody reads by any more, as far as is known here. A removal drops none
-  // until all members have acked it, because they derive from the layouts what was lost with it.
-  void DropUnread();
 
-  // history := format(1) count layout{bytes}* progress | format(3) count layout{bytes}* table
+  // history := format(3) count layout{bytes}* table
   std::string Encode() const;
+  // Also converts what versions up to 0.6 store and send for a cluster that has never moved data by
+  // partition. Such a history has the layout versions that each member has reached:
+  //
+  //   history := format(1) count layout{bytes}* member_count (id acked synced reading)*
+  //
   // A layout that is among `known` is copied, which takes far less than computing its walks.
   static Result<LayoutHistory> Decode(std::string_view bytes, std::span<const Layout> known = {});
+  // Whether these bytes are the note that version 0.6 sends in place of a history that it has not
+  // changed. Nothing in it is needed.
+  static bool IsProgressNote(std::string_view bytes);
 
   friend bool operator==(const LayoutHistory&, const LayoutHistory&) = default;
 
  private:
-  LayoutHistory() = default;
+  LayoutHistory(std::vector<Layout> live, PartitionTable table)
+      : live_(std::move(live)), table_(std::move(table)) {}
 
   size_t LayoutBytes() const;
-  Status CheckNext(const Layout& next) const;
 
   std::vector<Layout> live_;
-  std::optional<PartitionTable> table_;
-  MemberProgress progress_;  // empty with a table
+  PartitionTable table_;
 };
 
 }  // namespace eddy::ring

@@ -86,11 +86,14 @@ Result<PartitionSteps> PartitionSteps::Decode(std::string_view bytes) {
   return steps;
 }
 
-PartitionTable::PartitionTable(const Layout& only)
-    : target_(only.version()),
+PartitionTable::PartitionTable(std::span<const Layout> live, uint64_t serving)
+    : target_(live.back().version()),
       target_epoch_(epoch()),
-      moving_since_(epoch()),
-      states_(only.partition_count(), {.serving = target_, .epoch = epoch()}) {}
+      moving_since_(static_cast<Epoch>(live.front().version())),
+      states_(live.back().partition_count(),
+              {.serving = serving,
+               .former = serving > live.front().version() ? live.front().version() : 0,
+               .epoch = static_cast<Epoch>(serving)}) {}
 
 uint64_t PartitionTable::OldestServing() const {
   return std::ranges::min(states_, {}, &PartitionState::serving).serving;
@@ -151,7 +154,7 @@ void PartitionTable::AppendTo(std::string* out) const {
 
 std::optional<PartitionTable> PartitionTable::Read(ByteReader* reader,
                                                    std::span<const Layout> live) {
-  PartitionTable table(live.back());
+  PartitionTable table(live, live.back().version());
   table.steps_ = reader->Varint();
   bool is_valid = table.steps_ <= UINT32_MAX && table.target_ <= UINT32_MAX - table.steps_;
   const auto read_epoch = [&] {
@@ -170,11 +173,7 @@ std::optional<PartitionTable> PartitionTable::Read(ByteReader* reader,
              .former = former == 0 ? 0 : table.target_ - former,
              .epoch = read_epoch()};
   }
-  const auto has_same_partitions = [&](const Layout& each) {
-    return each.partition_count() == table.states_.size();
-  };
-  if (!is_valid || !reader->ok() || table.OldestInUse() != live.front().version() ||
-      !std::ranges::all_of(live, has_same_partitions)) {
+  if (!is_valid || !reader->ok() || table.OldestInUse() != live.front().version()) {
     return std::nullopt;
   }
   return table;

@@ -65,8 +65,10 @@ struct PartitionState {
 
 class PartitionTable {
  public:
-  // All partitions use this layout.
-  explicit PartitionTable(const Layout& only);
+  // A table before the first step. All partitions read by the live version `serving`, and have
+  // the oldest one as `former` if that is older. Of two such tables for one newest layout, the one
+  // whose move has come further is greater.
+  PartitionTable(std::span<const Layout> live, uint64_t serving);
 
   const PartitionState& Of(PartitionId partition) const { return states_[partition.value]; }
   std::span<const PartitionState> states() const { return states_; }
@@ -98,7 +100,8 @@ class PartitionTable {
   // table := steps target_epoch moving_since count id* (serving former epoch)*
   // where the versions count back from the newest one, and no former layout is 0.
   void AppendTo(std::string* out) const;
-  // nullopt: it is malformed, or does not fit these layouts.
+  // nullopt: it is malformed, or does not fit these layouts. Requires that they have the same
+  // partitions.
   static std::optional<PartitionTable> Read(ByteReader* reader, std::span<const Layout> live);
 
   // A later table is greater.

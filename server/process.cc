@@ -457,7 +457,6 @@ void Process::Tick() {
   const Now moment = now();
   first_user_.Tick(moment, &*cluster_);
   if (settings_version_ == cluster_->settings().version()) {
-    change_gate_.EndCancelledChange(moment, shard_->node(), &*cluster_);
     change_gate_.JudgeOrders(moment, shard_->node(), &*cluster_);
   }
   cluster_->Tick(clock_.ReadOwn());

@@ -320,7 +320,7 @@ struct JoinReply {
 // the layouts (node/cluster/layout_log.h).
 struct LayoutNews {
   uint64_t op = 0;
-  std::string history;  // or a ring::ProgressNote, without stage, settings and log
+  std::string history;  // from version 0.6 also a progress note, without stage, settings and log
   std::string stage;    // empty: nothing was ever staged
   // The number of the settings' next version; 0: the sender is of a version of Eddy without them.
   uint64_t settings_next = 0;

@@ -86,8 +86,7 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
   }
   fills_ = 0;
   const bool has_same_target = target_ == topology.newest().version();
-  target_.reset();
-  if (topology.moves_by_partition()) target_ = topology.newest().version();
+  target_ = topology.newest().version();
   copying_.clear();
   for (uint32_t partition = 0; partition < topology.layout().partition_count(); ++partition) {
     bool owned = false;
@@ -130,7 +129,6 @@ void AntiEntropy::Follow(MonotonicTime now, const Topology& topology, const Peer
     const bool goes_on = task.source || !IsMended(task) || (task.begins && enabled());
     if (goes_on && !task.under_way) queue_.insert(PlaceOf(index));
   }
-  if (!target_) return;
   NoteFinishedFills(before);
   for (const uint32_t partition : partitions_) FinishFirst(partition);
 }
@@ -170,7 +168,6 @@ void AntiEntropy::FinishFirst(uint32_t partition) {
 // Few enough that the first partitions switch early, and their old replicas get space back.
 size_t AntiEntropy::FillingExchangesMax() const {
   constexpr size_t kFillsPerExchange = 48;
-  if (!target_) return kFillingExchangesMax;
   size_t fills = fills_;
   for (const auto& [peer, source] : finished_) fills += source.comparisons;
   return std::clamp(fills / kFillsPerExchange, kExchangesMax, kFillingExchangesMax);
@@ -183,14 +180,6 @@ void AntiEntropy::Hasten(size_t index, MonotonicTime now) {
     task.again = true;
   } else {
     Postpone(index, now);
-  }
-}
-
-void AntiEntropy::BeginFill(MonotonicTime now) {
-  for (size_t index = 0; index < tasks_.size(); ++index) {
-    if (!tasks_[index].source) continue;
-    tasks_[index].counts_from = now;
-    Hasten(index, now);
   }
 }
 
@@ -356,7 +345,7 @@ bool AntiEntropy::IsBeingFilled(const Task& task) const {
 
 // A copy from that source would not count, and a source that hangs would occupy all exchanges.
 bool AntiEntropy::AwaitsFence(const Task& task, MonotonicTime now) const {
-  if (!target_ || !task.source || task.relays || task.counts_from || !IsMended(task)) return false;
+  if (!task.source || task.relays || task.counts_from || !IsMended(task)) return false;
   // A gap in an outbox can delay all fences for days, and a lost replica must not wait for that.
   constexpr std::chrono::seconds kFenceWaitMax{10};
   const auto is_fenced = [](const Task& other) { return other.counts_from.has_value(); };
@@ -479,7 +468,7 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
     task.due = context.now.monotonic + pause;
     queue_.insert(PlaceOf(index));
   }
-  if (target_ && task.source && (is_level || exchange.is_verified())) FinishFirst(task.partition);
+  if (task.source && (is_level || exchange.is_verified())) FinishFirst(task.partition);
 }
 
 void AntiEntropy::FoundEqual(MonotonicTime at, uint32_t partition, ReplicaCount n, PeerIndex peer) {

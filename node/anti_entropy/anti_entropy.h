@@ -77,9 +77,8 @@ class AntiEntropy {
               const std::vector<ReplicaCount>& counts, bool has_same_buckets);
   // The place in tasks() of one that is under way.
   std::optional<size_t> FindUnderWay(uint32_t partition, ReplicaCount n, PeerIndex peer) const;
-  // From now on whatever is written comes here too: what was copied before is looked at again.
-  void BeginFill(MonotonicTime now);
-  // The same for some sources. It lasts for as long as the newest layout is the same.
+  // The fenced sources take no more writes that miss this node, so they are compared with again,
+  // and that copy counts. This lasts for as long as the newest layout is the same.
   void BeginFill(MonotonicTime now, const std::function<bool(PeerIndex)>& is_fenced);
   // Takes that back for some partitions, until it is called again.
   void ForgetFills(const std::function<bool(uint32_t)>& is_doubted);
@@ -214,7 +213,7 @@ class AntiEntropy {
   bool awaits_hints_ = false;
   std::map<PeerIndex, MonotonicTime> hinted_since_;  // since when comparisons wait for our hints
   MonotonicTime fills_resume_at_;
-  std::optional<uint64_t> target_;  // the newest version, if partitions move one at a time
+  uint64_t target_ = 0;  // the newest version
   // What this fill has copied of the partitions that have switched since.
   std::map<PeerIndex, FillSource> finished_;
   size_t finished_partitions_ = 0;

@@ -187,8 +187,7 @@ class Handover::Check final : public Errand {
 
 void Handover::Start(OpContext& context) {
   Errands& errands = setting_.errands;
-  const Topology& topology = setting_.topology;
-  if ((!topology.settled() && !topology.moves_by_partition()) || errands.full()) return;
+  if (errands.full()) return;
   StartCheck(context);
   while (!errands.full() && StartRow(context)) {
   }
@@ -203,7 +202,7 @@ void Handover::Start(OpContext& context) {
 void Handover::Follow(const std::vector<ReplicaCount>& counts) {
   const Topology& topology = setting_.topology;
   // Steps come too often to look through all partitions after each one.
-  const bool is_step = topology.moves_by_partition() && !topology.settled() && counts == counts_;
+  const bool is_step = !topology.settled() && counts == counts_;
   counts_ = counts;
   foreign_.resize(ring::PartitionCount(partition_bits_));
   if (reading_) todo_.insert(*reading_);
@@ -323,7 +322,7 @@ std::vector<PeerIndex> Handover::ReceiversOf(const Peers& peers, uint32_t partit
   const Topology& topology = setting_.topology;
   std::vector<PeerIndex> owners = topology.Owners({partition}, n);
   if (std::ranges::count(owners, kSelf) > 0) return {};
-  if (!topology.moves_by_partition() || CanReachAll(peers, owners)) return owners;
+  if (CanReachAll(peers, owners)) return owners;
   std::vector<PeerIndex> present = owners;
   const size_t absent =
       std::erase_if(present, [&](PeerIndex one) { return !peers.Reachable(one); });

@@ -5,5 +5,4 @@ eddy_library(eddy_cluster
   SOURCES acceptor.cc cluster.cc gossiper.cc layout_log.cc layout_stage.cc membership.cc membership_votes.cc proposer.cc
           cluster_clock.cc common_format.cc settings_book.cc voting.cc
           membership_cancel.cc membership_orders.cc order_book.cc waiting_changes.cc
-          whole_ring/progress_keeper.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_settings eddy_storage eddy_wire fmt::fmt)

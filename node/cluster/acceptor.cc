@@ -37,9 +37,8 @@ bool CanFollow(const std::string& value, const Decided& decided) {
     return settings && settings->version() == decided.settings + 1 &&
            settings->replicas_since() <= decided.newest.version() + 1;
   }
-  if (ring::PartitionSteps::AreMeantBy(value)) {
-    return decided.steps && ring::PartitionSteps::Decode(value);
-  }
+  if (ring::PartitionSteps::AreMeantBy(value))
+    return ring::PartitionSteps::Decode(value).has_value();
   const ring::Layout& newest = decided.newest;
   const auto layout = LayoutOfDecision(value);
   return layout && layout->version() == newest.version() + 1 &&

@@ -121,8 +121,6 @@ void Cluster::Follow(const Report& report) {
   if (report == report_) return;
   report_ = report;
   membership_.Offer(report.decision, report.steps);
-  membership_.Reached(report.progress);
-  WriteRows();
 }
 
 void Cluster::GoWhenEmptied(Now now) {
@@ -135,8 +133,7 @@ void Cluster::GoWhenEmptied(Now now) {
   if (!newest.Find(id())->leaving && std::exchange(has_asked_to_go_, false)) {
     membership_.Withdraw(go);
   }
-  const bool may_go = (layouts()->live().size() == 1 || layouts()->table() != nullptr) &&
-                      newest.version() == report_.emptied_by && newest.Find(id())->leaving;
+  const bool may_go = newest.version() == report_.emptied_by && newest.Find(id())->leaving;
   // A new weight keeps this node, and had to wait for the end of the handover.
   const auto keeps_it = [this](const auto& each) {
     const std::optional<ring::LayoutChange>& change = each.second.change;
@@ -170,13 +167,6 @@ Status Cluster::Force(Now now, std::span<const ring::LayoutChange> changes,
   WriteRows();
   Publish();
   return forced;
-}
-
-void Cluster::EndCancelledChange(Now now) {
-  Context context = ContextAt(now);
-  membership_.EndCancelledChange(context);
-  WriteRows();
-  Publish();
 }
 
 void Cluster::Permit(Now now, const Permission& permission) {
@@ -348,7 +338,7 @@ void Cluster::Publish() {
   const std::string_view awaits = membership_.IsMember() ? "" : membership_.Awaits();
   // Only moves depend on these, so that other changes of the settings need no view.
   std::pair<ring::Epoch, uint64_t> moves;
-  if (layouts() != nullptr && layouts()->table() != nullptr) {
+  if (layouts() != nullptr) {
     moves = {membership_.stored_epoch(),
              layouts()->live().size() > 1 ? membership_.next_decision() : 0};
   }

@@ -82,8 +82,6 @@ class Cluster {
   Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
   Status Cancel(const Orderer& orderer = {});
   bool IsCancelling() const { return membership_.IsCancelling(); }
-  CancellationEnd CancelledChangeEnding() const { return membership_.CancelledChangeEnding(); }
-  void EndCancelledChange(Now now);
   // Changes that wait (node/cluster/waiting_changes.h). All of these require a member.
   const WaitingChanges& waiting() const { return membership_.waiting(); }
   void Permit(Now now, const Permission& permission);
@@ -138,7 +136,6 @@ class Cluster {
   }
   Status MayMoveData() const { return membership_.MayMoveData(); }
   bool MayChangeMembers() const { return membership_.MayChangeMembers(); }
-  bool MovesByPartition() const { return membership_.MovesByPartition(); }
   bool MayCancelMove() const { return membership_.MayCancelMove(); }
   bool OwesLayout() const { return membership_.OwesLayout(); }
   // Nodes that have asked to join and were not let in by themselves, each of another name.

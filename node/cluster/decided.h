@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <set>
 
 #include "base/ids.h"
@@ -18,12 +17,11 @@ namespace eddy::cluster {
 struct Decided {
   const ring::Layout& newest;
   uint64_t settings = 0;  // the version of the newest ones
-  // As ring::PartitionTable::steps; nullopt: the history has no table.
-  std::optional<uint64_t> steps = {};
+  uint64_t steps = 0;     // as ring::PartitionTable::steps
   // As ring::LayoutHistory::IsFull: no other layout can follow yet.
   bool full = false;
 
-  uint64_t next() const { return newest.version() + settings + steps.value_or(0) + 1; }
+  uint64_t next() const { return newest.version() + settings + steps + 1; }
 
   // Whether these members of the newest layout can make the next decision: a majority of the
   // machines, by regions.

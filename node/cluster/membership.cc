@@ -42,7 +42,6 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     : options_(options),
       random_(random),
       self_(std::move(self)),
-      progress_(self_.id),
       stage_(random_.NextId<ActorId>()),
       voting_(self_.id, identity.votes),
       layouts_durable_(identity.layouts) {
@@ -62,7 +61,6 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     book_ = std::move(stored->book);
     log_told_ = identity.layout_log;
   }
-  if (history_) progress_.Begin(*history_);
   if (history_) stored_epoch_ = history_->epoch();
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
@@ -180,7 +178,7 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   // It may know later steps of the partitions, which this layout would take back.
   for (const ring::Member& member : plan->layout.members()) {
     const bool is_heard = member.id == self_.id || context.connected.contains(member.id);
-    if (is_heard || history_->table() == nullptr || history_->live().size() == 1) continue;
+    if (is_heard || history_->live().size() == 1) continue;
     return Fail(Code::kUnavailable,
                 fmt::format("nothing was changed: partitions are moving, and {0} may know more of "
                             "that than this node. Start {0}, or name it as lost too",
@@ -190,9 +188,7 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   for (const LayoutChange& change : changes) {
     note.changes.push_back(Describe(history_->newest(), change) + ", without a vote");
   }
-  const Status added = MovesByPartition() ? history_->Add(ring::Target{.layout = plan->layout})
-                                          : history_->Add(plan->layout);
-  if (!added) return added;
+  if (Status added = history_->Add(plan->layout); !added) return added;
   if (!orderer.by.empty()) AddNote(std::move(note));
   voting_.Stop();
   context.counters.Add(Count::kLayoutsForced);
@@ -433,7 +429,6 @@ void Membership::Found(Context& context) {
     settings_.Learn(*std::move(first));
   }
   history_.emplace(std::move(plan->layout));
-  progress_.Begin(*history_);
   askers_.clear();
   Changed();
   context.counters.Add(Count::kClustersFounded);
@@ -558,13 +553,11 @@ void Membership::Receive(Context&, NodeId from, const wire::JoinReply& reply) {
 wire::LayoutNews Membership::News(const Context& context, Detail detail) const {
   const Settings& settings = settings_.now();
   const bool with_settings = detail == Detail::kWhole && settings.version() > 0;
-  const bool is_note = detail == Detail::kProgress;
-  const ring::ProgressNote note{history_->newest().digest(), history_->ProgressOf(self_.id)};
-  return {.history = is_note ? note.Encode() : history_->Encode(),
-          .stage = is_note ? "" : stage_.Encode(),
+  return {.history = history_->Encode(),
+          .stage = stage_.Encode(),
           .settings_next = settings.version() + 1,
           .settings = with_settings ? settings.Encode() : "",
-          .log = is_note ? "" : log_told_,
+          .log = log_told_,
           .settings_format = Settings::kFormat,
           .disk_format = options_.newest_format,
           .settings_stored = SettingsStoredBy(self_.id),
@@ -591,13 +584,7 @@ void Membership::TellAll(Context& context, Detail detail) const {
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
   waiting_.Hear(from, news.waiting);
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
-  if (const auto note = ring::ProgressNote::Decode(news.history)) {
-    // Progress may depend on settings, such as the record of a loss, so those come first.
-    if (news.settings_next > settings_.now().version() + 1) return Tell(context, from);
-    progress_.Hear(from, *note);
-    if (history_ && progress_.ApplyNotes(&*history_)) Changed();
-    return;
-  }
+  if (LayoutHistory::IsProgressNote(news.history)) return;
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
       news.settings_next == settings_.now().version() + 1 &&
@@ -628,7 +615,6 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
     if (news.settings_next > settings_known && !newer) return;
     if (newer) settings_.Learn(*std::move(newer));
     history_ = *std::move(theirs);
-    progress_.Begin(*history_);
     askers_.clear();
     JoinLog(context, news.log);
     return Changed();
@@ -640,7 +626,6 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   if (!learnt) return context.counters.Add(Count::kLayoutsRefused);
   former_.Observe(*history_);
   DropReadmissions(version_before);
-  history_->DropUnread();
   if (newer) settings_.Learn(*std::move(newer));
   if (*learnt) Changed();
   JoinLog(context, news.log);
@@ -667,8 +652,6 @@ void Membership::Tick(Context& context) {
   // Otherwise its old request could bring a node back after its removal, with outdated data.
   std::erase_if(
       askers_, [this](const auto& each) { return history_->newest().Find(each.first) != nullptr; });
-  if (progress_.ApplyNotes(&*history_)) Changed();
-  if (const auto sender = progress_.TakeUnmatchedSender()) Tell(context, *sender);
   if (now >= tell_at_) {
     tell_at_ = now + kTellEvery;
     if (const auto next = context.NextAfter(told_last_, [](NodeId) { return true; })) {

@@ -38,7 +38,6 @@
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
 #include "node/cluster/waiting_changes.h"
-#include "node/cluster/whole_ring/progress_keeper.h"
 #include "ring/former_members.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
@@ -109,9 +108,6 @@ class Membership {
   bool IsCancelling() const {
     return reversal_ && reversal_->version() > history_->newest().version();
   }
-  CancellationEnd CancelledChangeEnding() const;
-  // Keeps only the newest layout. Requires that this is not kImpossible.
-  void EndCancelledChange(Context& context);
   // Forgets an order that waits.
   void Withdraw(const ring::LayoutChange& order) {
     std::erase(orders_, order);
@@ -121,7 +117,7 @@ class Membership {
   void WithdrawAll(Context& context, const Orderer& orderer);
   bool IsUndecided() const { return voting_.IsUndecided(decided()); }
   void Permit(Context& context, const Permission& permission) {
-    if (waiting_.Permit(context.now.wall, permission)) TellAll(context, Detail::kProgress);
+    if (waiting_.Permit(context.now.wall, permission)) TellAll(context);
   }
   const WaitingChanges& waiting() const { return waiting_; }
   // The layout that only these would make.
@@ -171,15 +167,7 @@ class Membership {
   // The settings say that buckets have other numbers of replicas from the next layout on.
   bool OwesLayout() const;
 
-  // Whether the next layout moves the partitions one at a time. Requires a history.
-  bool MovesByPartition() const {
-    // Only a table tells a member that has departed from one that was lost.
-    const bool may_depart =
-        std::ranges::any_of(history_->newest().members(), &ring::Member::leaving);
-    return history_->table() != nullptr ||
-           ((options_.moves_by_partition || may_depart) && history_->live().size() == 1);
-  }
-  // Whether a change of members that removes none can begin now. Likewise.
+  // Whether a change of members that removes none can begin now. Requires a history.
   bool MayChangeMembers() const;
   uint64_t next_decision() const { return history_->epoch() + settings_.now().version() + 1; }
   ring::Epoch stored_epoch() const { return stored_epoch_; }
@@ -187,8 +175,6 @@ class Membership {
   void Offer(uint64_t decision, ring::PartitionSteps steps) {
     offered_ = {.decision = decision, .steps = std::move(steps)};
   }
-  // This node has come so far, at least; told to the others when it is durable.
-  void Reached(ring::LayoutProgress progress) { layouts_due_ |= progress_.Reach(progress); }
 
   void Receive(Context& context, NodeId from, const wire::JoinRequest& request);
   void Receive(Context& context, NodeId from, const wire::JoinReply& reply);
@@ -269,8 +255,6 @@ class Membership {
   }
   // The value of a decision that is no settings.
   void LearnLayout(Context& context, std::string_view chosen);
-  // As PlanCancel, for a history with a table.
-  Result<ring::Layout> PlanCancelOfLastChange() const;
   void Changed() {
     ++changes_;
     former_.Observe(*history_);
@@ -279,8 +263,7 @@ class Membership {
   // A cluster that was founded here is not spoken of before that is durable.
   bool IsTold() const { return history_ && !layouts_durable_.empty(); }
   // Whether the settings go with the news: who lacks them asks by telling what it knows.
-  // kProgress is only a ring::ProgressNote.
-  enum class Detail : uint8_t { kProgress, kBrief, kWhole };
+  enum class Detail : uint8_t { kBrief, kWhole };
   wire::LayoutNews News(const Context& context, Detail detail) const;
   void Tell(Context& context, NodeId peer, Detail detail = Detail::kBrief) const;
   void TellAll(Context& context, Detail detail = Detail::kBrief) const;
@@ -296,7 +279,6 @@ class Membership {
   MonotonicTime ask_at_;
   MonotonicTime tell_at_;
   NodeId told_last_;
-  ProgressKeeper progress_;
 
   // Those who asked: to be founders with this node, or to be let in where that takes an order, or
   // cannot be as things are. One of a name.

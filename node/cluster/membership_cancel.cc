@@ -45,28 +45,13 @@ Result<ring::Layout> Membership::PlanCancel() const {
         "nothing was changed: no change is in progress; 'eddyctl cluster clear' discards staged "
         "changes, and 'eddyctl cluster set-weight' keeps a node that is about to leave");
   }
-  if (history_->table() != nullptr && !OwesLayout()) return PlanCancelOfLastChange();
-  if (history_->live().size() > 2) {
-    return Fail(Code::kConflict,
-                "nothing was changed: the change is cancelled already, or a member was removed "
-                "during it; 'eddyctl cluster wait' waits for its end");
-  }
-  if (settings_.now().replicas_since() > history_->oldest().version()) {
-    return Fail(Code::kConflict,
-                "nothing was changed: the change of n or regions is cancelled already; 'eddyctl "
-                "cluster wait' waits for its end");
-  }
-  return ring::ReversalOf(history_->oldest(), history_->newest());
-}
-
-Result<ring::Layout> Membership::PlanCancelOfLastChange() const {
   const ring::Layout& newest = history_->newest();
   const ring::Layout* const earlier = history_->Find(newest.version() - 2);
   const auto cancels = [&](const LayoutNote& note) {
     return note.version == newest.version() &&
            std::ranges::count(note.changes, kCancellationEntry) > 0;
   };
-  if (settings_.now().replicas_since() == newest.version()) {
+  if (settings_.now().replicas_since() >= newest.version()) {
     return Fail(Code::kConflict,
                 "nothing was changed: the change of n or regions is cancelled already; 'eddyctl "
                 "cluster wait' waits for its end");
@@ -137,17 +122,6 @@ void Membership::WithdrawUntil(WallTime until) {
   });
   settings_.WithdrawMoves(until);
   waiting_.Withdraw();
-}
-
-CancellationEnd Membership::CancelledChangeEnding() const {
-  if (!IsMember() || layouts_due_ || !layouts_writing_.empty()) return CancellationEnd::kImpossible;
-  return progress_.EndOfCancellation(*history_, settings_.now());
-}
-
-void Membership::EndCancelledChange(Context& context) {
-  *history_ = ring::LayoutHistory(history_->newest());
-  Changed();
-  TellAll(context);
 }
 
 }  // namespace eddy::cluster

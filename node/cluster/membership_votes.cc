@@ -12,7 +12,6 @@
 namespace eddy::cluster {
 
 using ring::LayoutChange;
-using ring::LayoutHistory;
 using Kind = LayoutChange::Kind;
 
 void Membership::AddNote(LayoutNote note) {
@@ -35,7 +34,7 @@ void Membership::JoinLog(Context& context, const std::string& encoded) {
   const OrderBook before = book_;
   JoinOrders(*theirs);
   if (log_.Join(theirs->log) || book_ != before) EncodeLog();
-  if (had_waiting && waiting_.text().empty()) TellAll(context, Detail::kProgress);
+  if (had_waiting && waiting_.text().empty()) TellAll(context);
 }
 
 void Membership::ReviewNotes() {
@@ -88,12 +87,12 @@ bool Membership::OwesLayout() const {
 bool Membership::DataMoves() const { return history_->live().size() > 1 || OwesLayout(); }
 
 bool Membership::MayChangeMembers() const {
-  return history_->table() != nullptr && !history_->IsHalfFull() ? !OwesLayout() : !DataMoves();
+  return history_->IsHalfFull() ? !DataMoves() : !OwesLayout();
 }
 
 bool Membership::MayPropose() const {
   if (history_->live().size() == 1) return true;
-  if (history_->table() != nullptr && !history_->IsHalfFull()) {
+  if (!history_->IsHalfFull()) {
     // A new address waits, because a cancellation takes back only the latest layout.
     const auto is_address = [this](const LayoutChange& order) {
       return order.kind == Kind::kJoin && history_->newest().Find(order.id) != nullptr;
@@ -113,7 +112,7 @@ bool Membership::MayPropose() const {
 Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
-          .steps = history_->table() != nullptr ? std::optional(history_->steps()) : std::nullopt,
+          .steps = history_->steps(),
           .full = history_->IsFull()};
 }
 
@@ -153,7 +152,7 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
 
 void Membership::LearnLayout(Context& context, std::string_view chosen) {
   const ring::Layout before = history_->newest();
-  // The acceptors have checked it.
+  // The acceptors have checked it. Version 0.6 may have proposed a bare layout.
   const Status added = ring::Target::IsMeantBy(chosen)
                            ? history_->Add(ring::Target::Decode(chosen).value())
                            : history_->Add(ring::Layout::Decode(chosen).value());
@@ -183,7 +182,6 @@ std::string Membership::NextDecision() const {
   }
   std::optional<ring::Layout> layout = NextLayout();
   if (!layout) return OffersSteps() ? offered_.steps.Encode() : std::string();
-  if (!MovesByPartition()) return layout->Encode();
   ring::Target target{.layout = *std::move(layout)};
   // A member proposes its own removal once it has handed over its data.
   if (history_->newest().Find(self_.id)->leaving && target.layout.Find(self_.id) == nullptr) {
@@ -224,12 +222,10 @@ std::optional<std::string> Membership::NextRow(Row row) {
   if (!settings_.durable()) return std::nullopt;
   if (!history_ || !layouts_due_ || !layouts_writing_.empty()) return std::nullopt;
   layouts_due_ = false;
-  const LayoutHistory next = progress_.WithReached(*history_);
-  std::string encoded = next.Encode();
+  std::string encoded = history_->Encode();
   if (encoded == layouts_durable_) return std::nullopt;
   layouts_writing_ = encoded;
-  progress_.NoteWriting();
-  writing_epoch_ = next.epoch();
+  writing_epoch_ = history_->epoch();
   return encoded;
 }
 
@@ -253,9 +249,7 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     const bool first = layouts_durable_.empty();
     layouts_durable_ = std::move(written);
     stored_epoch_ = writing_epoch_;
-    const bool further = progress_.NoteWritten(&*history_);
-    if (further) Changed();
-    if (further || first) TellAll(context, first ? Detail::kBrief : Detail::kProgress);
+    if (first) TellAll(context);
     return;
   }
   voting_.RowWritten(context, done,

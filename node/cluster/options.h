@@ -36,8 +36,6 @@ struct Options {
   bool hold_upgrade = false;
   // Lower only to simulate the previous release.
   uint32_t newest_format = storage::kFormatVersion;
-  // Whether this node's proposals give the layouts a table (ring/partition_table.h).
-  bool moves_by_partition = true;
   // Of the cluster that it belongs to, or of one that is founded here.
   unsigned partition_bits = ring::kPartitionBitsDefault;
   uint32_t replicas = 3;  // that layouts are balanced for

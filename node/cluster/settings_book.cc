@@ -21,7 +21,6 @@ void SettingsBook::Restore(std::string_view row, std::optional<ring::LayoutHisto
     *layouts = *std::move(known_with);
   } else {
     CHECK((*layouts)->Join(*known_with).has_value());
-    (*layouts)->DropUnread();
   }
 }
 

@@ -23,7 +23,7 @@
 namespace eddy::cluster {
 
 struct View {
-  // The live layouts, and how far each member is with them. None: no cluster that this node is, or
+  // The live layouts, and which of them each partition uses. None: no cluster that this node is, or
   // was, a member of.
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
@@ -54,7 +54,6 @@ struct Report {
   // What the node proposes for this View::next_decision; empty: nothing.
   uint64_t decision = 0;
   ring::PartitionSteps steps = {};
-  ring::LayoutProgress progress = {};  // of a history without a table
   // By the newest layout, of this version, the node is leaving and has nothing left that others
   // should hold; 0: that is not so.
   uint64_t emptied_by = 0;

@@ -6,14 +6,11 @@ namespace eddy::node {
 
 bool EpochFence::Refuses(ring::Epoch request, ring::PartitionId partition) const {
   if (!IsBelowFloor(request)) return false;
-  const ring::PartitionTable& table = *parts_.node.view.layouts->table();
+  const ring::PartitionTable& table = parts_.node.view.layouts->table();
   return partition.value < table.states().size() && request < table.LeastEpochOf(partition);
 }
 
-void EpochFence::Start() {
-  const cluster::View& view = parts_.node.view;
-  if (view.layouts && view.layouts->table() != nullptr) drained_ = floor_ = view.stored_epoch;
-}
+void EpochFence::Start() { drained_ = floor_ = parts_.node.view.stored_epoch; }
 
 void EpochFence::Drain() {
   const Topology& topology = parts_.node.topology;

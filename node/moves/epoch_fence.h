@@ -45,7 +45,7 @@ class EpochFence {
     kForGaps,  // until they have what this node's dropped notes were about
     kForAll,   // and what its outbox holds, because those notes may be dropped yet
   };
-  // Requires layouts with a table. `have_drained`: whether all reachable members have.
+  // Requires layouts. `have_drained`: whether all reachable members have.
   void Tick(MonotonicTime now, AwaitsRegions awaits,
             const std::function<bool(ring::Epoch)>& have_drained);
 

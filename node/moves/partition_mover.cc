@@ -145,7 +145,6 @@ void PartitionMover::NoteCopiedOnceDurable(OpContext& context, std::vector<uint3
 
 // A tree counts a record before the engine has accepted it.
 void PartitionMover::NoteStoreFailure() {
-  if (!topology().moves_by_partition()) return;
   ++store_failures_;
   parts_.background.anti_entropy().ForgetFills(
       [this](uint32_t partition) { return !copied_.contains(partition); });

@@ -36,7 +36,7 @@ class PartitionMover {
   const EpochFence& fence() const { return fence_; }
   MoveNotices& notices() { return notices_; }
 
-  // The rest requires layouts with a table.
+  // The rest requires a view with layouts.
   //
   // The topology or the buckets have changed.
   void Follow(MonotonicTime now);
@@ -57,7 +57,7 @@ class PartitionMover {
   };
 
   const Topology& topology() const { return parts_.node.topology; }
-  const ring::PartitionTable& table() const { return *parts_.node.view.layouts->table(); }
+  const ring::PartitionTable& table() const { return parts_.node.view.layouts->table(); }
   bool IsFenced(PeerIndex member, ring::Epoch epoch) const {
     return notices_.Of(member).fenced >= epoch;
   }

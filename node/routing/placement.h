@@ -30,11 +30,11 @@ inline int CountPlaces(PlaceMask places) {
 }
 
 struct Placement {
-  // Preference lists that a write needs its quorum in: one, and more while data moves. Those of
-  // further layouts are folded into them (node/routing/placement_builder.h).
-  static constexpr size_t kLayoutsMax = 4;
-  static constexpr size_t kPlacesMax = kLayoutsMax * ring::kWalkMax;
-  static_assert(kPlacesMax <= 64);
+  // Preference lists that a write needs its quorum in: one, and while data moves those of the
+  // former, the serving and the newest layout.
+  static constexpr size_t kLayoutsMax = 3;
+  static constexpr size_t kPlacesMax = 64;  // the bits of a PlaceMask
+  static_assert(kLayoutsMax * ring::kWalkMax <= kPlacesMax);
 
   // On how many machines the replicas behind each figure of a quorum must be.
   struct MachineQuorum {
@@ -56,7 +56,6 @@ struct Placement {
     // machines are counted: places so that quorums overlap, also with those of older versions, and
     // machines so that one of them cannot act alone or take all copies of a write with it.
     MachineQuorum machines = {};
-    bool is_folded = false;  // its places are those that several lists have in common
 
     friend bool operator==(const WriteSet&, const WriteSet&) = default;
   };
@@ -78,7 +77,7 @@ struct Placement {
   ring::Epoch epoch = 0;
   // When this node saw the partition's reads change their layout, as in wire::LeaderNotice::layout.
   ring::Epoch switched_at = UINT32_MAX;
-  // One for each layout in use, up to kLayoutsMax; the first is that of the readers.
+  // One for each layout in use; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind
   // the preference list, each on a machine (ring/machine.h) that has no owner and no other of them.
@@ -123,10 +122,9 @@ struct Placement {
     };
     return std::ranges::all_of(write_sets, enough) && SpansMachines(places, &MachineQuorum::w);
   }
-  // A list that others were folded into may have too few places for any quorum.
   bool IsReadQuorumOf(const WriteSet& set, PlaceMask places) const {
     const PlaceMask own = places & set.places;
-    const int needed = set.is_folded ? set.r : std::min<int>(set.r, CountPlaces(set.places));
+    const int needed = std::min<int>(set.r, CountPlaces(set.places));
     return CountPlaces(own) >= needed && MachinesOf(own) >= set.machines.r;
   }
   // Whether a write succeeds with these primary replicas, and fallback nodes in these places. A

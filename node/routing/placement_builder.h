@@ -54,34 +54,6 @@ class PlacementBuilder {
     placement_.write_sets.push_back(set);
   }
 
-  // With more than Placement::kLayoutsMax live layouts, AddList takes the list that reads use and
-  // the newest one, and this takes the others. Most partitions have the same list in many layouts.
-  // If there are still too many, two lists become one of their common replicas, whose quorum is a
-  // quorum of both.
-  template <class QuorumOf>
-  [[gnu::noinline]] void FoldList(std::span<const ring::MemberIndex> owners,
-                                  std::span<const PeerIndex> peer_of, Placement::WriteSet set,
-                                  const QuorumOf& quorum_of) {
-    Placement alone;
-    PlacementBuilder(machine_of_, &alone).AddList(owners, peer_of, set, quorum_of);
-    Placement::WriteSet list = alone.write_sets[0];
-    list.places = 0;
-    for (const PeerIndex owner : alone.replicas) {
-      if (placement_.IsReplica(owner)) list.places |= PlaceBit(placement_.PlaceOf(owner));
-    }
-    auto& sets = placement_.write_sets;
-    const auto implies_list = [&](const Placement::WriteSet& each) {
-      return Common(each, list) == each;
-    };
-    if (std::ranges::any_of(sets, implies_list)) return;
-    if (sets.size() < Placement::kLayoutsMax) return AddList(owners, peer_of, set, quorum_of);
-    const auto shared = [&](const auto& each) { return CountPlaces(each.places & list.places); };
-    Placement::WriteSet& nearest =
-        *std::ranges::max_element(std::span(sets).subspan(2), {}, shared);
-    nearest = Common(nearest, list);
-    nearest.is_folded = true;
-  }
-
   // Call it after all lists, with the walk that begins with the first one.
   [[gnu::always_inline]] void AddStandIns(std::span<const ring::MemberIndex> walk,
                                           std::span<const PeerIndex> peer_of) {
@@ -96,17 +68,6 @@ class PlacementBuilder {
   }
 
  private:
-  static Placement::WriteSet Common(const Placement::WriteSet& a, const Placement::WriteSet& b) {
-    return {.places = a.places & b.places,
-            .w = std::max(a.w, b.w),
-            .r = std::max(a.r, b.r),
-            .machines = {.w = std::max(a.machines.w, b.machines.w),
-                         .r = std::max(a.machines.r, b.machines.r),
-                         .pw = std::max(a.machines.pw, b.machines.pw),
-                         .pr = std::max(a.machines.pr, b.machines.pr)},
-            .is_folded = a.is_folded};
-  }
-
   bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {
     return std::ranges::any_of(others, [&](PeerIndex other) {
       return machine_of_[other.value] == machine_of_[peer.value];

@@ -68,21 +68,19 @@ void Topology::Add(const ring::Layout& layout, uint8_t role) {
   live_.push_back(std::move(live));
 }
 
-void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
+void Topology::Follow(const ring::LayoutHistory& history) {
   ++epoch_;
   live_.clear();
   others_.clear();
   roles_.clear();
   for (const ring::Layout& layout : history.live()) {
-    if (layout.version() == reading) reading_ = live_.size();
     Add(layout, &layout == &history.newest() ? kOfNewest : kOfOlder);
   }
-  CHECK(live_[reading_].layout.version() == reading);
   ring_epoch_ = history.epoch();
-  moves_by_partition_ = history.table() != nullptr;
+  reading_ = 0;
   in_use_.clear();
-  if (moves_by_partition_ && !settled()) FollowTable(*history.table());
-  NoteSwitches(moves_by_partition_ ? ring_epoch_ : static_cast<ring::Epoch>(reading));
+  if (!settled()) FollowTable(history.table());
+  NoteSwitches(ring_epoch_);
   FindMachines();
   FindRegions();
   FindShownLayout(history);
@@ -380,24 +378,17 @@ ReplicaChange Topology::CopyOf(ring::PartitionId partition, ReplicaCount n) cons
   };
   const List newest = ListOf(live_.back(), region(), partition, n);
   if (!has_self(live_.back(), newest)) return {};
-  const std::span older = moves_by_partition_ ? std::span(&ReadBy(partition), 1)
-                                              : std::span(live_).first(live_.size() - 1);
-  ReplicaChange copy{.n = n};
-  bool gained = false;
-  bool has_near_copy = true;
-  for (const Live& live : older) {
-    const List list = ListOf(live, region(), partition, n);
-    gained |= !has_self(live, list) || list.size() > newest.size() ||
-              (list.size() < newest.size() && !moves_by_partition_) ||
-              NarrowsZones(live, list, live_.back(), newest, n);
-    has_near_copy &= std::ranges::any_of(
-        list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
-    AddOwners(live, list, &copy.from);
+  const Live& read = ReadBy(partition);
+  const List list = ListOf(read, region(), partition, n);
+  if (has_self(read, list) && list.size() <= newest.size() &&
+      !NarrowsZones(read, list, live_.back(), newest, n)) {
+    return {};
   }
-  if (!gained) return {};
-  for (const Live& live : has_near_copy ? std::span<const Live>() : older) {
-    for (const ring::Layout::Region& other : live.layout.regions()) {
-      AddOwners(live, ListOf(live, other.id(), partition, n), &copy.from);
+  ReplicaChange copy{.n = n};
+  AddOwners(read, list, &copy.from);
+  if (std::ranges::none_of(copy.from, [&](PeerIndex owner) { return IsMember(owner); })) {
+    for (const ring::Layout::Region& other : read.layout.regions()) {
+      AddOwners(read, ListOf(read, other.id(), partition, n), &copy.from);
     }
   }
   for (const ring::Layout::Region& each : live_.back().layout.regions()) {
@@ -479,9 +470,7 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   };
   builder.AddList(owners_in(read, walk), read.peer_of, {.w = quorum->w, .r = quorum->r},
                   quorums_of(read));
-  const bool folds = live_.size() > Placement::kLayoutsMax && in_use_.empty();
-  for (size_t i = 0; i < live_.size(); ++i) {
-    const Live& live = live_[folds ? live_.size() - 1 - i : i];
+  for (const Live& live : live_) {
     if (&live == &read || !Uses(partition, live)) continue;
     const std::span<const ring::MemberIndex> its_walk = walk_of(live);
     if (its_walk.empty()) continue;
@@ -493,11 +482,7 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
     };
     const Placement::WriteSet set{.w = of_members(its_own ? its_own->w : quorum->w),
                                   .r = of_members(its_own ? its_own->r : quorum->r)};
-    if (folds && placement.write_sets.size() > 1) {
-      builder.FoldList(owners_in(live, its_walk), live.peer_of, set, quorums_of(live));
-    } else {
-      builder.AddList(owners_in(live, its_walk), live.peer_of, set, quorums_of(live));
-    }
+    builder.AddList(owners_in(live, its_walk), live.peer_of, set, quorums_of(live));
   }
   builder.AddStandIns(walk, read.peer_of);
   if (!in_use_.empty()) {

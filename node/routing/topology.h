@@ -32,9 +32,8 @@ class Topology {
   // Goes by `alone` until there is a history. `peers` outlives this, and meets all members.
   Topology(ring::Layout alone, Peers* peers);
 
-  // From now on goes by these, as their table says. Without one, it reads by the live version
-  // `reading`, and writes by all of them.
-  void Follow(const ring::LayoutHistory& history, uint64_t reading);
+  // From now on uses these layouts, as their table says.
+  void Follow(const ring::LayoutHistory& history);
   // See BucketTable. Whoever calls this does so before the first Follow with such a layout, so that
   // no key changes hands between two of them.
   void CountReplicasSince(uint64_t layout) { replicas_since_ = layout; }
@@ -44,8 +43,6 @@ class Topology {
   uint64_t epoch() const { return epoch_; }
 
   ring::Epoch ring_epoch() const { return ring_epoch_; }
-  // Whether the layouts have a table.
-  bool moves_by_partition() const { return moves_by_partition_; }
 
   // That reads go by, or the blend of those. With regions, only the members of one have weight in
   // it: this node's region if that holds data.
@@ -55,7 +52,7 @@ class Topology {
   bool settled() const { return live_.size() == 1; }
   // The partition uses the newest one alone.
   bool IsSettled(ring::PartitionId partition) const {
-    return in_use_.empty() ? settled() : in_use_[partition.value].former + 1 == live_.size();
+    return settled() || in_use_[partition.value].former + 1 == live_.size();
   }
   // Of the layouts that take a partition's writes, and of the one that its reads use.
   struct Versions {
@@ -115,10 +112,10 @@ class Topology {
   // On how many machines these members run.
   size_t CountMachines(std::span<const PeerIndex> members) const;
   // From whom this node must copy a partition's keys, because the newest layout gives them to it
-  // and an older live one does not: the owners by the older ones that are still members. Likewise
-  // where the older list has another length: a write that was enough for that one may lack on more
-  // of the newest one's owners than a read leaves out. So it is where a removal narrows the zones.
-  // Where nobody in this region had them, the owners in the other regions.
+  // and the one that reads use does not: the owners by that one that are still members. Likewise
+  // where the older list is longer: a write that was enough for that one may lack on more of the
+  // newest one's owners than a read leaves out. So it is where a removal narrows the zones. Where
+  // nobody in this region had them, the owners in the other regions.
   std::vector<PeerIndex> Sources(ring::PartitionId partition, ReplicaCount n) const;
   // The same as a change: all those replicas, also this node and removed ones, and the newest
   // layout's in all regions. `from` is empty if this node need not copy.
@@ -225,12 +222,11 @@ class Topology {
 
   Peers* const peers_;
   std::vector<Live> live_;  // oldest first
-  // With a table, the newest that some partition reads by. All of those have the same regions.
+  // The newest that some partition reads by. All of those have the same regions.
   size_t reading_ = 0;
-  std::vector<InUse> in_use_;     // by partition; empty if all use the same layouts
+  std::vector<InUse> in_use_;     // by partition; empty if settled
   std::vector<Switch> switches_;  // by partition: its last one
   ring::Epoch ring_epoch_ = 0;
-  bool moves_by_partition_ = false;
   uint64_t replicas_since_ = 0;
   uint64_t replicas_from_ = 0;
   uint64_t epoch_ = 0;

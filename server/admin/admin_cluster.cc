@@ -59,23 +59,23 @@ bool MayHoldDataOfOthers(const ring::LayoutHistory& layouts, const node::Node& n
     if (n.spread() != 0 && layouts.has_regions()) return true;
     for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
       if (is_replica(layouts.newest(), {i}, n.now())) continue;
-      const bool moves_together = layouts.live().size() > 1 && layouts.table() == nullptr;
-      if (moves_together ? is_replica(layouts.oldest(), {i}, n.before())
-                         : node.BytesOfPartition(i) != uint64_t{0}) {
-        return true;
-      }
+      if (node.BytesOfPartition(i) != uint64_t{0}) return true;
     }
   }
   return false;
 }
 
-// What a member's progress means where each partition has its own: the version that all of them
-// have reached.
-ring::LayoutProgress ShownProgress(const ring::LayoutHistory& layouts,
-                                   const std::optional<node::NodeMoves>& moves, NodeId member) {
-  if (layouts.table() == nullptr) return layouts.ProgressOf(member);
+// The layout versions that a member writes by, has copied for and reads by, in all partitions.
+struct MemberProgress {
+  uint64_t acked = 0;
+  uint64_t synced = 0;
+  uint64_t reading = 0;
+};
+
+MemberProgress ShownProgress(const ring::LayoutHistory& layouts,
+                             const std::optional<node::NodeMoves>& moves, NodeId member) {
   const uint64_t newest = layouts.newest().version();
-  const uint64_t reading = layouts.ReadBySome();
+  const uint64_t reading = layouts.table().OldestServing();
   const uint64_t before = layouts.Find(reading)->Find(member) != nullptr ? reading : 0;
   const auto awaits_it = [&](const node::MovingPartition& each) {
     return each.copying.contains(member);
@@ -193,7 +193,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   answer["moves"] = ShowMoves(newest, node, moves);
   answer["leaving"] = DescribeEmptyLeavers(*layouts, node);
   for (const ring::Member& member : newest.members()) {
-    const ring::LayoutProgress progress = ShownProgress(*layouts, moves, member.id);
+    const MemberProgress progress = ShownProgress(*layouts, moves, member.id);
     const auto held = replicas.find(member.id);
     const node::AnswerTimes times = node.AnswerTimesOf(subject.now, member.id);
     const auto gone_for = cluster.GoneFor(subject.now.monotonic, member.id).value_or(Duration());
@@ -298,18 +298,18 @@ AdminAnswer ShowRing(const AdminSubject& subject, const Json& arguments) {
   if (!partition) return std::unexpected(partition.error());
   const auto first = static_cast<uint32_t>(partition->value_or(0));
   const uint32_t end = partition->has_value() ? first + 1 : count;
-  const ring::PartitionTable* const table = layouts->table();
+  const ring::PartitionTable& table = layouts->table();
   uint64_t reading = subject.node.layout().version();
-  if (table != nullptr && partition->has_value()) reading = table->Of({first}).serving;
+  if (partition->has_value()) reading = table.Of({first}).serving;
   Json serving = Json::array();
   std::set<uint64_t> in_use = {layouts->newest().version()};
   for (uint32_t i = first; i < end; ++i) {
-    serving.push_back(table != nullptr ? table->Of({i}).serving : reading);
-    if (table != nullptr) in_use.insert({table->Of({i}).serving, table->Of({i}).former});
+    serving.push_back(table.Of({i}).serving);
+    in_use.insert({table.Of({i}).serving, table.Of({i}).former});
   }
   Json live = Json::array();
   for (const ring::Layout& layout : layouts->live()) {
-    if (table != nullptr && !in_use.contains(layout.version())) continue;
+    if (!in_use.contains(layout.version())) continue;
     Json members = Json::array();
     for (const ring::Member& member : layout.members()) {
       members.push_back({{"name", member.name}, {"zone", member.zone}});

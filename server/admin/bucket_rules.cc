@@ -124,18 +124,15 @@ BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments) {
 }
 
 std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
-                                                  uint64_t reading, const node::BucketTable& table,
+                                                  const node::BucketTable& table,
                                                   BucketNaming naming, const node::Node* router) {
   if (layouts == nullptr) return std::nullopt;
   insight::BucketRules rules;
-  for (const ring::Layout& layout : layouts->live()) {
-    if (layout.version() <= reading) rules.reading = rules.layouts.size();
-    rules.layouts.push_back(layout);
-  }
-  if (layouts->table() != nullptr && rules.layouts.size() > 1) {
+  rules.layouts.assign(layouts->live().begin(), layouts->live().end());
+  if (rules.layouts.size() > 1) {
     const uint64_t oldest = layouts->oldest().version();
-    rules.reading = layouts->ReadBySome() - oldest;
-    for (const ring::PartitionState& state : layouts->table()->states()) {
+    rules.reading = layouts->table().OldestServing() - oldest;
+    for (const ring::PartitionState& state : layouts->table().states()) {
       rules.in_use.push_back(
           {.serving = state.serving - oldest,
            .former = (state.former != 0 ? state.former : state.serving) - oldest});
@@ -150,8 +147,8 @@ insight::BucketRules BucketRulesIn(const ring::Layout& layout, const node::Bucke
 
 AdminAnswer ShowBucketRules(const ProcessSubject& process,
                             const nlohmann::ordered_json& arguments) {
-  const auto rules = BucketRulesOf(process.cluster.layouts(), process.node.layout().version(),
-                                   process.buckets, BucketNamingOf(arguments), &process.node);
+  const auto rules = BucketRulesOf(process.cluster.layouts(), process.buckets,
+                                   BucketNamingOf(arguments), &process.node);
   if (rules) return insight::ToJson(*rules);
   return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
 }

@@ -18,10 +18,9 @@ enum class BucketNaming : uint8_t { kShown, kHidden };
 // By the argument `bucket_names`, which the port sets for a user who may not see them.
 BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments);
 
-// `reading`: the version of the layout that reads use. nullopt without `layouts`. The rules name
-// the leaders that `router` uses, if it is given.
+// nullopt without `layouts`. The rules name the leaders that `router` uses, if it is given.
 std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
-                                                  uint64_t reading, const node::BucketTable& table,
+                                                  const node::BucketTable& table,
                                                   BucketNaming naming,
                                                   const node::Node* router = nullptr);
 

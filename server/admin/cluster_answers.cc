@@ -82,8 +82,7 @@ constexpr const char* kFiguresOfProcess[] = {"disk", "resident_bytes", "processo
 
 std::optional<insight::BucketRules> RulesOfSubject(const ClusterSubject& subject,
                                                    const Json& arguments) {
-  return BucketRulesOf(subject.layouts, subject.layout.version(), subject.buckets,
-                       BucketNamingOf(arguments), subject.router);
+  return BucketRulesOf(subject.layouts, subject.buckets, BucketNamingOf(arguments), subject.router);
 }
 
 AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,

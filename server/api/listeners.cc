@@ -401,10 +401,8 @@ std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool coun
   const node::Node& node = backend_.shard->node();
   if (node.LacksVote(bucket) || node.LacksLeader(bucket)) return std::nullopt;
   // In the node's own copy the members of other regions have no weight.
-  uint64_t version = node.layout().version();
-  if (const ring::PartitionTable* const table = view_.layouts->table()) {
-    version = table->Of(node.layout().PartitionOf(ring::TokenOf(bucket, ""))).serving;
-  }
+  const uint64_t version =
+      view_.layouts->table().Of(node.layout().PartitionOf(ring::TokenOf(bucket, ""))).serving;
   const ring::Layout* const whole =
       view_.layouts->has_regions() ? view_.layouts->Find(version) : nullptr;
   const ring::Layout& layout = whole != nullptr ? *whole : node.layout();

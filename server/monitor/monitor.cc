@@ -219,8 +219,8 @@ void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& droppe
   disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : health.damaged_partitions);
   // Rewriting a corrupt file may yet save all its records.
   if (!is_new || (dropped.empty() && parts_.engine.Health().damaged)) return;
-  const auto rules = BucketRulesOf(parts_.cluster.layouts(), node.layout().version(),
-                                   parts_.shard.buckets(), BucketNaming::kShown);
+  const auto rules =
+      BucketRulesOf(parts_.cluster.layouts(), parts_.shard.buckets(), BucketNaming::kShown);
   if (rules) disk_.NoteUnrepairable(FindUnrepairable(*rules, node.id(), dropped));
   // Until the loss is marked, only the damage keeps the dropped records from reading as absent.
   if (!disk_.lost_records().dropped().empty()) parts_.shard.node().HoldRepairs(true);
@@ -350,8 +350,7 @@ wire::NodeStatus Monitor::Status() const {
 }
 
 std::optional<insight::BucketRules> Monitor::BucketRules() const {
-  return BucketRulesOf(parts_.cluster.layouts(), parts_.shard.node().layout().version(),
-                       parts_.shard.buckets(), BucketNaming::kHidden);
+  return BucketRulesOf(parts_.cluster.layouts(), parts_.shard.buckets(), BucketNaming::kHidden);
 }
 
 std::vector<wire::Counter> Monitor::Counters() const {

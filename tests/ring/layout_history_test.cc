@@ -1,7 +1,10 @@
-// The layouts that are live at one time (the idea is Garage's): what is known of them joins as a
-// lattice does, nothing goes before everybody has left it behind, and nothing foreign comes in.
+// The layouts that are live at one time: nothing foreign comes in, and a history of an earlier
+// version gets a table by which no acknowledged write is missed.
 #include "ring/layout_history.h"
 
+#include <algorithm>
+#include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -9,6 +12,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "base/bytes.h"
 #include "base/random.h"
 #include "ring/layout_change.h"
 #include "ring/planner.h"
@@ -47,67 +51,6 @@ LayoutChange Remove(uint64_t k) {
   return {.kind = LayoutChange::Kind::kRemove, .id = NodeId{1, k}, .member = {}};
 }
 
-void AdvanceAll(LayoutHistory* history, LayoutProgress progress) {
-  for (const Member& member : std::vector(history->newest().members())) {
-    history->Advance(member.id, progress);
-  }
-}
-
-TEST(LayoutHistory, ALayoutThatAMemberMayHaveSkippedIsNotSynced) {
-  LayoutHistory history(First(3));
-  ASSERT_TRUE(history.Add(After(history.newest(), Join(4))).has_value());
-  for (uint64_t k = 1; k <= 3; ++k) history.Advance(NodeId{1, k}, {.synced = 2});
-  ASSERT_TRUE(history.Add(After(history.newest(), Join(5))).has_value());
-  for (uint64_t k = 4; k <= 5; ++k) history.Advance(NodeId{1, k}, {.synced = 3});
-  EXPECT_EQ(history.SyncedByAll(), 1U);
-  AdvanceAll(&history, {.synced = 3});
-  EXPECT_EQ(history.SyncedByAll(), 3U);
-}
-
-TEST(LayoutHistory, ALayoutGoesOnlyWhenEverybodyReadsByALaterOne) {
-  LayoutHistory history(First(3));
-  ASSERT_TRUE(history.Add(After(history.newest(), Join(4))).has_value());
-  EXPECT_EQ(history.live().size(), 2u);
-  EXPECT_EQ(history.AckedByAll(), 1u) << "the new member has said nothing yet";
-  AdvanceAll(&history, {.acked = 2});
-  EXPECT_EQ(history.AckedByAll(), 2u);
-  AdvanceAll(&history, {.synced = 2});
-  EXPECT_EQ(history.SyncedByAll(), 2u);
-  EXPECT_EQ(history.oldest().version(), 1u) << "reads may go by it still";
-  for (uint64_t k = 1; k <= 3; ++k) history.Advance(NodeId{1, k}, {.reading = 2});
-  EXPECT_EQ(history.oldest().version(), 1u) << "the fourth may read by it still";
-  history.Advance(NodeId{1, 4}, {.reading = 2});
-  EXPECT_EQ(history.oldest().version(), 2u);
-}
-
-TEST(LayoutHistory, NobodyWaitsForWhoWasRemoved) {
-  LayoutHistory history(First(4));
-  ASSERT_TRUE(history.Add(After(history.newest(), Remove(4))).has_value());
-  for (uint64_t k = 1; k <= 3; ++k) {
-    history.Advance(NodeId{1, k}, {.acked = 2, .synced = 2, .reading = 2});
-  }
-  EXPECT_EQ(history.live().size(), 1u);
-  EXPECT_FALSE(history.Advance(NodeId{1, 4}, {.acked = 2})) << "it has no say";
-}
-
-// Whoever hears that all read by the second layout, before it hears of a member that has just come,
-// drops the first one: so the new member must not read by that, however little it has heard.
-TEST(LayoutHistory, WhoComesNewReadsByWhatSomebodyReadsBy) {
-  LayoutHistory history(First(3));
-  EXPECT_EQ(history.ReadBySome(), 1u);
-  ASSERT_TRUE(history.Add(After(history.newest(), Remove(3))).has_value());
-  history.Advance(NodeId{1, 1}, {.acked = 2, .synced = 2, .reading = 2});
-  LayoutHistory behind = history;
-  history.Advance(NodeId{1, 2}, {.acked = 2, .synced = 2, .reading = 2});
-  EXPECT_EQ(history.oldest().version(), 2u);
-  ASSERT_TRUE(behind.Add(After(behind.newest(), Join(4))).has_value());
-  EXPECT_EQ(behind.oldest().version(), 1u);
-  EXPECT_EQ(behind.SyncedByAll(), 1u);
-  EXPECT_EQ(behind.ReadBySome(), 2u);
-  ASSERT_TRUE(behind.Join(history).has_value());
-  EXPECT_EQ(behind.oldest().version(), 2u);
-}
-
 TEST(LayoutHistory, RefusesWhatDoesNotFollow) {
   LayoutHistory history(First(3));
   const Layout second = After(history.newest(), Join(4));
@@ -138,17 +81,6 @@ TEST(LayoutHistory, OnlyTheSizeOfTheLiveLayoutsIsLimited) {
   EXPECT_EQ(LayoutHistory::Decode(history.Encode()).value(), history);
 }
 
-TEST(LayoutHistory, ARemovalDropsNoLayoutUntilAllHaveAckedIt) {
-  LayoutHistory history(First(3));
-  ASSERT_TRUE(history.Add(After(history.newest(), Join(4))));
-  for (uint64_t k = 1; k <= 3; ++k)
-    history.Advance({1, k}, {.acked = 2, .synced = 2, .reading = 2});
-  ASSERT_TRUE(history.Add(After(history.newest(), Remove(4))));
-  EXPECT_EQ(history.oldest().version(), 1U);
-  AdvanceAll(&history, {.acked = 3});
-  EXPECT_EQ(history.oldest().version(), 2U);
-}
-
 TEST(LayoutHistory, RefusesAnotherClusterAndAnotherTruth) {
   LayoutHistory ours(First(3));
   EXPECT_EQ(ours.Join(LayoutHistory(First(3, 7))).error().code, Code::kWrongCluster);
@@ -160,70 +92,96 @@ TEST(LayoutHistory, RefusesAnotherClusterAndAnotherTruth) {
   EXPECT_EQ(ours, before);
 }
 
-// What several members know at some moment of one cluster's life.
-struct Life {
-  std::vector<LayoutHistory> views;
-
-  explicit Life(uint64_t seed) : views(3, LayoutHistory(First(3))) {
-    Random random(seed);
-    LayoutHistory truth = views.front();
-    uint64_t next = 4;
-    for (uint64_t step = 0; step < 40; ++step) {
-      LayoutHistory& view = views[random.Below(views.size())];
-      switch (random.Below(5)) {
-        case 0:
-          // Decided by who knows the newest, as a majority makes sure.
-          EXPECT_TRUE(truth.Join(view).has_value());
-          truth.DropUnread();
-          if (truth.live().size() < 8) {
-            const bool removes = truth.newest().members().size() > 2 && random.Chance(1, 2);
-            const LayoutChange change =
-                removes ? LayoutChange{.kind = LayoutChange::Kind::kRemove,
-                                       .id = truth.newest().members().front().id,
-                                       .member = {}}
-                        : Join(next++);
-            EXPECT_TRUE(truth.Add(After(truth.newest(), change)).has_value());
-          }
-          view = truth;
-          break;
-        case 1:
-          EXPECT_TRUE(view.Join(views[random.Below(views.size())]).has_value());
-          view.DropUnread();
-          break;
-        default: {
-          // A member comes as far as it can by what is known here.
-          const auto& members = view.newest().members();
-          const NodeId member = members[random.Below(members.size())].id;
-          const uint64_t newest = view.newest().version();
-          LayoutProgress progress{.acked = newest};
-          if (view.AckedByAll() == newest) progress.synced = newest;
-          if (view.SyncedByAll() == newest) progress.reading = newest;
-          view.Advance(member, progress);
-        }
-      }
-    }
-  }
-};
-
-LayoutHistory Joined(LayoutHistory a, const LayoutHistory& b) {
-  RC_ASSERT(a.Join(b).has_value());
-  return a;
+// The first layout, and one for each join.
+std::vector<Layout> LayoutsOfJoins(uint64_t joins) {
+  std::vector<Layout> layouts = {First(3)};
+  for (uint64_t k = 4; k < 4 + joins; ++k) layouts.push_back(After(layouts.back(), Join(k)));
+  return layouts;
 }
 
-RC_GTEST_PROP(LayoutHistory, JoinsAsALatticeDoes, (uint64_t seed)) {
-  const Life life(seed);
-  const auto& [a, b, c] = std::tie(life.views[0], life.views[1], life.views[2]);
-  RC_ASSERT(Joined(a, a) == a);
-  RC_ASSERT(Joined(a, b) == Joined(b, a));
-  RC_ASSERT(Joined(Joined(a, b), c) == Joined(a, Joined(b, c)));
-  LayoutHistory joined = Joined(a, b);
-  RC_ASSERT(*joined.Join(a) == false);
+// As versions up to 0.6 encode it. `reading`: by member number, the version that it reads by.
+std::string WithoutTable(std::span<const Layout> live,
+                         const std::map<uint64_t, uint64_t>& reading) {
+  std::string bytes(1, '\1');
+  AppendVarint(&bytes, live.size());
+  for (const Layout& layout : live) AppendBytes(&bytes, layout.Encode());
+  AppendVarint(&bytes, reading.size());
+  for (const auto& [k, version] : reading) {
+    AppendBigEndian64(&bytes, 1);
+    AppendBigEndian64(&bytes, k);
+    for (const uint64_t each : {live.back().version(), version, version})
+      AppendVarint(&bytes, each);
+  }
+  return bytes;
+}
+
+LayoutHistory Converted(std::span<const Layout> live, const std::map<uint64_t, uint64_t>& reading) {
+  return LayoutHistory::Decode(WithoutTable(live, reading)).value();
+}
+
+TEST(HistoryWithoutTable, OfASettledClusterIsThatOfANewOne) {
+  const std::vector<Layout> layouts = LayoutsOfJoins(1);
+  EXPECT_EQ(Converted(std::span(layouts).last(1), {{1, 2}, {2, 2}}), LayoutHistory(layouts.back()));
+}
+
+TEST(HistoryWithoutTable, ReadsByTheNewestLayoutThatAnyMemberReadsBy) {
+  const std::vector<Layout> layouts = LayoutsOfJoins(2);
+  EXPECT_THAT(Converted(layouts, {{1, 1}, {5, 0}}).table().states(),
+              ::testing::Each(PartitionState{.serving = 1, .former = 0, .epoch = 1}));
+  const LayoutHistory switched = Converted(layouts, {{1, 1}, {2, 2}, {5, 0}});
+  EXPECT_THAT(switched.table().states(),
+              ::testing::Each(PartitionState{.serving = 2, .former = 1, .epoch = 2}));
+  EXPECT_EQ(switched.epoch(), 3U) << "the number of the next vote stays";
+}
+
+// Members stop at different points of a move, and each converts its own row.
+TEST(HistoryWithoutTable, TheLaterStateWinsAJoin) {
+  const std::vector<Layout> layouts = LayoutsOfJoins(2);
+  const std::span all(layouts);
+  std::vector<LayoutHistory> states = {
+      Converted(all.first(1), {{1, 1}}),         Converted(all.first(2), {{1, 1}}),
+      Converted(all.first(2), {{1, 1}, {2, 2}}), Converted(all, {{1, 1}, {2, 2}}),
+      Converted(all, {{1, 1}, {2, 3}}),          Converted(all.last(2), {{1, 2}, {2, 3}}),
+      Converted(all.last(1), {{1, 3}, {2, 3}})};
+  states.push_back(states.back());
+  ASSERT_TRUE(states.back().Add(After(layouts.back(), Remove(1))));
+  for (size_t i = 0; i < states.size(); ++i) {
+    EXPECT_EQ(LayoutHistory::Decode(states[i].Encode()).value(), states[i]);
+    for (size_t j = 0; j < states.size(); ++j) {
+      LayoutHistory joined = states[i];
+      EXPECT_EQ(joined.Join(states[j]).value(), j > i);
+      EXPECT_EQ(joined, states[std::max(i, j)]);
+    }
+  }
+}
+
+TEST(HistoryWithoutTable, IsRefusedIfItsProgressDoesNotFitItsLayouts) {
+  const std::vector<Layout> layouts = LayoutsOfJoins(1);
+  EXPECT_FALSE(LayoutHistory::Decode(WithoutTable(layouts, {{1, 3}})));
+  EXPECT_FALSE(LayoutHistory::Decode(WithoutTable(layouts, {{9, 2}})));
+  const std::string bytes = WithoutTable(layouts, {{1, 2}});
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_FALSE(LayoutHistory::Decode(bytes.substr(0, size))) << size;
+  }
+}
+
+LayoutHistory DrawHistory(uint64_t seed) {
+  Random random(seed);
+  LayoutHistory history(First(3));
+  const auto some = [&] { return std::vector{static_cast<uint32_t>(random.Below(8))}; };
+  for (uint64_t k = 4; k < 40; ++k) {
+    if (random.Chance(1, 8)) {
+      EXPECT_TRUE(history.Add(After(history.newest(), Join(k))));
+    }
+    history.Apply({.unchanged = some(), .switched = some(), .released = some()});
+  }
+  return history;
 }
 
 RC_GTEST_PROP(LayoutHistory, IsDecodedFromItsEncodingAndFromNothingElse, (uint64_t seed)) {
-  const Life life(seed);
-  const std::string bytes = life.views[0].Encode();
-  RC_ASSERT((LayoutHistory::Decode(bytes) == life.views[0]));
+  const LayoutHistory history = DrawHistory(seed);
+  const std::string bytes = history.Encode();
+  RC_ASSERT((LayoutHistory::Decode(bytes) == history));
   Random random(seed);
   for (int i = 0; i < 50; ++i) {
     std::string damaged = bytes.substr(0, random.Below(bytes.size()));
@@ -237,11 +195,9 @@ RC_GTEST_PROP(LayoutHistory, IsDecodedFromItsEncodingAndFromNothingElse, (uint64
 }
 
 RC_GTEST_PROP(LayoutHistory, KnownLayoutsDoNotChangeWhatIsDecoded, (uint64_t seed)) {
-  const Life life(seed);
-  const Life other(seed + 1);
-  const std::string bytes = life.views[0].Encode();
-  for (const LayoutHistory& known : {life.views[0], life.views[1], other.views[0]}) {
-    RC_ASSERT((LayoutHistory::Decode(bytes, known.live()) == life.views[0]));
+  const LayoutHistory history = DrawHistory(seed);
+  for (const LayoutHistory& known : {history, DrawHistory(seed + 1)}) {
+    RC_ASSERT((LayoutHistory::Decode(history.Encode(), known.live()) == history));
   }
 }
 

@@ -45,7 +45,7 @@ class PartitionMoves : public ::testing::Test {
     ASSERT_TRUE(history_.Add(Target{std::move(next), std::move(departed)}).has_value());
   }
   void Admit(uint64_t k) { Decide({.kind = LayoutChange::Kind::kJoin, .member = MemberNumber(k)}); }
-  const PartitionTable& table() const { return *history_.table(); }
+  const PartitionTable& table() const { return history_.table(); }
 
   LayoutHistory history_{Founding()};
 };
@@ -54,7 +54,7 @@ TEST_F(PartitionMoves, ALayoutStaysLiveUntilItsLastPartitionIsReleased) {
   Admit(4);
   history_.Apply({.unchanged = {0}, .switched = {1, 2, 3}});
   EXPECT_EQ(table().Of({1}), (PartitionState{.serving = 2, .former = 1, .epoch = 3}));
-  EXPECT_EQ(history_.ReadBySome(), 2);
+  EXPECT_EQ(table().OldestServing(), 2);
   history_.Apply({.released = {1, 2}});
   EXPECT_EQ(history_.live().size(), 2);
   history_.Apply({.released = {3}});

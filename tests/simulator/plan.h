@@ -316,9 +316,6 @@ struct Plan {
   bool OnlyKills() const { return focus == "kill"; }
   // Whether the first life of node 0 stands for the previous release.
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0 && !connections; }
-  // Whether a node proposes changes that move all partitions together until its first restart, as
-  // if it had not heard that the common format has risen.
-  bool BeginsWithWholeRing() const { return seed % 8 == 5; }
   bool HasSickness() const { return lasting && lasting->sickness; }
   // One judge has RedisPlan::kFlushedDatabase to itself.
   bool FlushesDatabase() const {

@@ -217,14 +217,10 @@ std::string Describe(const ring::LayoutHistory& history) {
   std::string text =
       fmt::format("layouts {}..{}", history.oldest().version(), history.newest().version());
   for (const ring::Member& member : history.newest().members()) {
-    const ring::LayoutProgress progress = history.ProgressOf(member.id);
     text += fmt::format(" {}{}", member.name, member.leaving ? " (leaving)" : "");
-    if (history.table() != nullptr) continue;
-    text += fmt::format(":{}/{}/{}", progress.acked, progress.synced, progress.reading);
   }
-  if (history.table() == nullptr) return text;
   text += fmt::format(", epoch {}:", history.epoch());
-  for (const ring::PartitionState& state : history.table()->states()) {
+  for (const ring::PartitionState& state : history.table().states()) {
     text += fmt::format(" {}", state.serving);
     if (state.former != 0) text += fmt::format("<{}", state.former);
   }
@@ -272,10 +268,6 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::JoinReply>) {
           return "join reply" + DescribeError(body.error);
         } else if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
-          if (const auto note = ring::ProgressNote::Decode(body.history)) {
-            return fmt::format("progress {}/{}/{}", note->progress.acked, note->progress.synced,
-                               note->progress.reading);
-          }
           return DescribeHistory(body.history);
         } else if constexpr (std::is_same_v<Body, wire::LayoutBallot>) {
           return fmt::format("ballot {} of layout {}{}", body.ballot.round, body.version,

@@ -12,6 +12,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/random.h"
 #include "ring/layout.h"
@@ -72,7 +73,8 @@ Record Hint() {
   return hint;
 }
 
-// With one owner for each partition, as all layouts were once: their bytes name the cluster.
+// With one owner for each partition, as all layouts were once: their bytes name the cluster. The
+// history has no table, like that of the golden directory.
 std::string Layouts() {
   ring::LayoutParts parts{.partition_bits = 4};
   for (uint64_t i = 1; i <= 3; ++i) {
@@ -86,7 +88,15 @@ std::string Layouts() {
   for (const char owner : std::string_view("0010121122212000")) {
     parts.owners.push_back(ring::MemberIndex{static_cast<uint16_t>(owner - '0')});
   }
-  return ring::LayoutHistory(*ring::Layout::Make(std::move(parts))).Encode();
+  std::string history = "\1\1";
+  AppendBytes(&history, ring::Layout::Make(std::move(parts))->Encode());
+  AppendVarint(&history, 3);
+  for (uint64_t i = 1; i <= 3; ++i) {
+    AppendBigEndian64(&history, 1);
+    AppendBigEndian64(&history, i);
+    history += "\1\1\1";
+  }
+  return history;
 }
 
 void Run(Store* store, RocksEngine* engine, StoreVerb verb) {

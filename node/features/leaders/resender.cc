@@ -77,8 +77,7 @@ void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeRequest&
   if (operations.full()) return context.counters.Add(Count::kRefusedBusy);
   // The batch may have reached only a new replica, which the sender does not know to ask. Without
   // the leader's life, nothing is revoked.
-  const ring::PartitionTable* const table = node_.view.layouts->table();
-  if (table != nullptr && request.epoch < table->target_epoch()) request.life = 0;
+  if (request.epoch < node_.view.layouts->table().target_epoch()) request.life = 0;
   const uint64_t op = operations.NextId();
   auto& made = operations.Make<ServedOutcome>(op, from, std::move(request));
   operations.Settle(op, made, made.Begin(context));

@@ -72,7 +72,6 @@ std::set<std::string> ChangesToWithdraw(const cluster::Cluster& cluster) {
 }
 
 std::vector<std::string> WarnOfCancellation(const AdminSubject& subject, bool reverses) {
-  const ring::LayoutHistory& layouts = *subject.cluster.layouts();
   std::vector<std::string> warnings;
   if (reverses && !ChangeJudge(subject.cluster, subject.node).HasMajority()) {
     warnings.emplace_back(
@@ -80,9 +79,6 @@ std::vector<std::string> WarnOfCancellation(const AdminSubject& subject, bool re
   }
   if (const auto moves = subject.node.Moves(); reverses && moves && moves->switched > 0) {
     warnings.emplace_back("Some partitions have switched already, and will move back.");
-  } else if (reverses && layouts.table() == nullptr &&
-             layouts.ReadBySome() > layouts.oldest().version()) {
-    warnings.emplace_back("The data has moved already, and moving it back needs all members.");
   }
   if (subject.cluster.IsUndecided()) {
     warnings.emplace_back(

@@ -1,7 +1,5 @@
 #include "server/admin/changes/change_gate.h"
 
-#include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "server/admin/changes/bucket_moves.h"
@@ -33,7 +31,6 @@ Result<BucketMove> PrepareDeferredMove(const cluster::Cluster& cluster,
 ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const node::Node& node) {
   const ring::LayoutHistory& layouts = *cluster.layouts();
   Facts facts{.oldest = layouts.oldest().version(),
-              .reading = layouts.ReadBySome(),
               .epoch = layouts.epoch(),
               .newest = layouts.newest().version(),
               .settings = cluster.settings().version(),
@@ -90,27 +87,6 @@ void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* c
     if (obstacle.empty()) obstacle = "the changes before it";
     permission_.waiting.push_back(DescribeMove(order) + ": waits for " + obstacle);
   }
-}
-
-void ChangeGate::EndCancelledChange(Now now, const node::Node& node, cluster::Cluster* cluster) {
-  if (now.monotonic < check_ending_at_) return;
-  const auto ending = cluster->CancelledChangeEnding();
-  if (ending == cluster::CancellationEnd::kImpossible) return;
-  if (ending == cluster::CancellationEnd::kUnconfirmed) {
-    check_ending_at_ = now.monotonic + std::chrono::milliseconds(500);
-    // The members that answer must have said that they do not read by the cancelled layout.
-    const ChangeJudge judge(*cluster, node);
-    const ring::LayoutHistory& layouts = *cluster->layouts();
-    const auto may_object = [&](const ring::Member& member) {
-      return judge.Answers(member.id) &&
-             layouts.ProgressOf(member.id).acked < layouts.newest().version();
-    };
-    if (std::ranges::any_of(layouts.newest().members(), may_object) || !judge.HasMajority() ||
-        !judge.OlderLayoutsStopService()) {
-      return;
-    }
-  }
-  cluster->EndCancelledChange(now);
 }
 
 }  // namespace eddy::server

@@ -1,6 +1,5 @@
 // Lets the changes that wait at this node begin once they do no harm
-// (server/admin/changes/change_judge.h), and ends a cancelled change without waiting for other
-// members. Loop thread only.
+// (server/admin/changes/change_judge.h). Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +16,13 @@ namespace eddy::server {
 
 class ChangeGate {
  public:
-  // Call both before every tick of the cluster, once the node has the cluster's settings.
+  // Call it before every tick of the cluster, once the node has the cluster's settings.
   void JudgeOrders(Now now, const node::Node& node, cluster::Cluster* cluster);
-  void EndCancelledChange(Now now, const node::Node& node, cluster::Cluster* cluster);
 
  private:
   // A judgement plans layouts, which is slow, so it is repeated only when some of this changes.
   struct Facts {
     uint64_t oldest = 0;
-    uint64_t reading = 0;
     ring::Epoch epoch = 0;
     uint64_t newest = 0;
     uint64_t settings = 0;
@@ -43,7 +40,6 @@ class ChangeGate {
 
   std::optional<Facts> judged_;
   cluster::Permission permission_;  // by judged_
-  MonotonicTime check_ending_at_;
 };
 
 }  // namespace eddy::server

@@ -39,7 +39,7 @@ std::string SayMachines(const ring::Layout& layout, const std::set<NodeId>& ids)
 }
 
 insight::BucketRules RulesOf(const ring::LayoutHistory& layouts, const node::BucketTable& buckets) {
-  return *BucketRulesOf(&layouts, layouts.ReadBySome(), buckets, BucketNaming::kShown);
+  return *BucketRulesOf(&layouts, buckets, BucketNaming::kShown);
 }
 
 }  // namespace
@@ -125,16 +125,10 @@ bool ChangeJudge::IsWorse(const insight::BucketRules& rules,
   return false;
 }
 
-ring::LayoutHistory ChangeJudge::LayoutsBeforeChange() const {
-  // Without a table, a change begins only when the newest layout is the only one.
-  return cluster_.MovesByPartition() ? layouts_ : ring::LayoutHistory(newest_);
-}
-
 std::optional<insight::BucketRules> ChangeJudge::RulesDuringMove(
     const ring::Layout& next, const node::BucketTable& buckets) const {
-  ring::LayoutHistory both = LayoutsBeforeChange();
-  if (cluster_.MovesByPartition() ? both.Add(ring::Target{.layout = next}) : both.Add(next))
-    return RulesOf(both, buckets);
+  ring::LayoutHistory both = layouts_;
+  if (both.Add(next)) return RulesOf(both, buckets);
   return std::nullopt;
 }
 
@@ -142,15 +136,11 @@ std::optional<insight::BucketRules> ChangeJudge::FindOutage(
     const ring::Layout& next, const node::BucketTable& buckets) const {
   const insight::BucketRules now = BucketRulesIn(newest_, buckets_);
   if (auto during = RulesDuringMove(next, buckets);
-      during && IsWorse(*during, RulesOf(LayoutsBeforeChange(), buckets_))) {
+      during && IsWorse(*during, RulesOf(layouts_, buckets_))) {
     return during;
   }
   insight::BucketRules after = BucketRulesIn(next, buckets);
   return IsWorse(after, now) ? std::optional(std::move(after)) : std::nullopt;
-}
-
-bool ChangeJudge::OlderLayoutsStopService() const {
-  return IsWorse(RulesOf(layouts_, buckets_), BucketRulesIn(newest_, buckets_));
 }
 
 insight::Health ChangeJudge::VerdictBy(const insight::BucketRules& rules) const {
@@ -239,12 +229,10 @@ LayoutChange ChangeJudge::Softened(const LayoutChange& change) const {
   if (!change.is_forced() || !Answers(change.id)) return change;
   if (change.id == cluster_.id() && cluster_.has_asked_to_go()) return change;
   // Such a member may be the reason why no data moves, and the other replicas have its writes.
-  const bool is_new = layouts_.table() == nullptr &&
-                      layouts_.Find(layouts_.ReadBySome())->Find(change.id) == nullptr;
   const bool is_stuck = faults_.failed.contains(change.id) ||
                         (faults_.full.contains(change.id) && layouts_.live().size() > 1);
   const bool is_only_fault = faults_.down.size() + faults_.failed.size() + faults_.full.size() == 1;
-  if ((is_new || (is_stuck && is_only_fault)) && !LosesData({&change, 1})) return change;
+  if (is_stuck && is_only_fault && !LosesData({&change, 1})) return change;
   LayoutChange softened = change;
   softened.kind = change.kind == Kind::kRemove ? Kind::kLeave : Kind::kTakeOver;
   return softened;

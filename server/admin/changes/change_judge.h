@@ -38,8 +38,6 @@ class ChangeJudge {
   bool HasMajority() const { return HasMajorityIn(newest_); }
   // Whether acknowledged writes may be lost if these changes are made as they are.
   bool LosesData(std::span<const ring::LayoutChange> changes) const;
-  // Whether some requests fail only because the older live layouts need their quorums too.
-  bool OlderLayoutsStopService() const;
 
   // Which of these changes may begin now, and for what the others wait. A member that answers
   // hands over its data, even if its removal is forced.
@@ -57,7 +55,6 @@ class ChangeJudge {
   bool HasMajorityIn(const ring::Layout& layout) const;
   std::vector<insight::NodeView> ViewsOf(const ring::Layout& layout) const;
   bool IsWorse(const insight::BucketRules& rules, const insight::BucketRules& before) const;
-  ring::LayoutHistory LayoutsBeforeChange() const;
   // nullopt: that layout cannot be added now.
   std::optional<insight::BucketRules> RulesDuringMove(const ring::Layout& next,
                                                       const node::BucketTable& buckets) const;

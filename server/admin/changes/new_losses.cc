@@ -41,8 +41,7 @@ std::string RegionsLostSince(uint64_t recorded, const ring::LayoutHistory& layou
                              const node::BucketTable& table, const std::string& name) {
   const std::span<const ring::Layout> live = layouts.live();
   const auto is_read = [&](const ring::Layout& layout) {
-    return layouts.table() == nullptr ||
-           std::ranges::count(layouts.table()->states(), layout.version(),
+    return std::ranges::count(layouts.table().states(), layout.version(),
                               &ring::PartitionState::serving) > 0;
   };
   std::string new_loss;
@@ -59,7 +58,7 @@ std::string RegionsLostSince(uint64_t recorded, const ring::LayoutHistory& layou
       break;
     }
     // Likewise if the partitions that read by this layout still have a member in the region.
-    if (regions.empty() && layouts.table() != nullptr) return {};
+    if (regions.empty()) return {};
   }
   return new_loss;
 }
@@ -173,22 +172,11 @@ struct GroupInLayout {
   const insight::ReplicaGroup* group;
 };
 
-// Whether a member may have placed requests by this layout, perhaps one that is removed now.
-bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& layout,
-                     ring::PartitionId partition) {
-  if (layouts.table() != nullptr) return layouts.table()->Of(partition).former == layout.version();
-  return layout.version() <= layouts.ReadBySome() ||
-         std::ranges::all_of(layout.members(), [&](const ring::Member& member) {
-           return layouts.newest().Find(member.id) == nullptr ||
-                  layouts.ProgressOf(member.id).synced >= layout.version();
-         });
-}
-
 // Whether the next layout has removed so many members that it was forced. They may have switched
 // partitions to this one without the survivors' knowledge.
 bool MayHideSteps(const ring::LayoutHistory& layouts, const ring::Layout& layout) {
   const ring::Layout* const next = layouts.Find(layout.version() + 1);
-  if (layouts.table() == nullptr || next == nullptr) return false;
+  if (next == nullptr) return false;
   const auto removed = std::ranges::count_if(layout.members(), [&](const ring::Member& member) {
     return next->Find(member.id) == nullptr && !layouts.HasDeparted(member.id);
   });
@@ -216,7 +204,7 @@ std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
       // acknowledges writes that have no quorum in the other.
       const bool has_own_writes =
           is_read || (!buckets.linearizable && std::ranges::none_of(read, is_of_region) &&
-                      MayHaveBeenRead(layouts, layout, partition));
+                      layouts.table().Of(partition).former == layout.version());
       const bool is_alone = is_read && buckets.groups[i].size() == 1;
       const bool is_excused =
           buckets.w_regions > 1 || rules.layouts.back().FindRegion(region) == nullptr;
@@ -231,7 +219,7 @@ class ReplicaHistory {
  public:
   ReplicaHistory(const ring::LayoutHistory& layouts, const node::BucketTable& table,
                  const std::string& name)
-      : layouts_(layouts), filled_(layouts.ReadBySome()) {
+      : layouts_(layouts) {
     for (const ring::Layout& layout : layouts.live()) {
       const node::BucketProperties bucket =
           PropertiesIn(layout, table, PropertiesNamed(table, name));
@@ -243,16 +231,16 @@ class ReplicaHistory {
 
   // The version that removed the last member that may have held the partition; 0 if one remains.
   uint64_t LostIn(ring::PartitionId partition) const {
+    const ring::PartitionState& state = layouts_.table().Of(partition);
     uint64_t lost_in = 0;
     for (const Share& share : shares_) {
       const uint64_t version = share.layout->version();
+      if (version != state.serving && version != state.former) continue;
       for (const ring::MemberIndex index :
            share.region->PreferenceList(partition, share.replicas)) {
-        const NodeId id = share.layout->member(index).id;
-        const uint64_t removed_in = RemovedIn(layouts_, id, version);
-        const bool has_copy = HasCopy(id, version, partition);
-        if (removed_in == 0 && has_copy) return 0;
-        if (has_copy || layouts_.table() == nullptr) lost_in = std::max(lost_in, removed_in);
+        const uint64_t removed_in = RemovedIn(layouts_, share.layout->member(index).id, version);
+        if (removed_in == 0) return 0;
+        lost_in = std::max(lost_in, removed_in);
       }
     }
     return lost_in;
@@ -265,18 +253,7 @@ class ReplicaHistory {
     size_t replicas;
   };
 
-  // Of a replica by this version.
-  bool HasCopy(NodeId member, uint64_t version, ring::PartitionId partition) const {
-    if (const ring::PartitionTable* const table = layouts_.table()) {
-      return version == table->Of(partition).serving || version == table->Of(partition).former;
-    }
-    // A member copies only for the newest layout, so it may have skipped those in between.
-    return version == layouts_.oldest().version() || version == filled_ ||
-           version == layouts_.ProgressOf(member).synced;
-  }
-
   const ring::LayoutHistory& layouts_;
-  const uint64_t filled_;  // all replicas of this layout have their data
   std::vector<Share> shares_;
 };
 
@@ -361,7 +338,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
                                                   LossList list) {
   if (!layouts.RemovesMembers()) return std::nullopt;
   list.AddLayouts(layouts, table);
-  const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
+  const auto rules = BucketRulesOf(&layouts, table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
   bool has_news = false;
   std::set<std::string> names = DistinctBuckets(table);
@@ -392,7 +369,7 @@ std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& l
   };
   for (const LossList::FormerQuorum& each : list.former_quorums)
     std::ranges::for_each(FormerQuorumsLost(layouts, list, each.bucket), note);
-  const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kHidden);
+  const auto rules = BucketRulesOf(&layouts, table, BucketNaming::kHidden);
   for (const insight::BucketClass& buckets : rules->classes) {
     for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
       if (buckets.partition && buckets.partition->value != i) continue;

@@ -96,9 +96,8 @@ class ReplicaSet {
         primaries_(group_.ReplicasOf(layout_, partition)),
         is_strict_(!buckets.sloppy || group_.quorums.back().pr > 1) {
     node::PlacementBuilder builder(peers.machine_of, &placement_);
-    const bool folds = rules.layouts.size() > node::Placement::kLayoutsMax && rules.in_use.empty();
     for (size_t i = 0; i < groups.size(); ++i) {
-      const LiveGroup& each = groups[folds && i > 0 ? groups.size() - i : i];
+      const LiveGroup& each = groups[i];
       const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
       const auto possible = [&](size_t figure) {
         return static_cast<uint8_t>(i > 0 ? std::min(figure, owners.size()) : figure);
@@ -106,11 +105,7 @@ class ReplicaSet {
       const QuorumRule& quorum = each.group->quorums.back();
       const node::Placement::WriteSet set{.w = possible(quorum.w), .r = possible(quorum.r)};
       const auto quorum_of = [&](size_t machines) { return each.group->quorums[machines - 1]; };
-      if (folds && i > 1) {
-        builder.FoldList(owners, peers.peer_of[each.layout], set, quorum_of);
-      } else {
-        builder.AddList(owners, peers.peer_of[each.layout], set, quorum_of);
-      }
+      builder.AddList(owners, peers.peer_of[each.layout], set, quorum_of);
     }
     if (buckets.sloppy && group_.shares.size() == 1) {
       builder.AddStandIns(layout_.FindRegion(group_.shares.front().region)->Walk(partition),

@@ -88,8 +88,8 @@ struct BucketRules {
   }
   // Whether the partition's writes go to that layout.
   bool Uses(ring::PartitionId partition, size_t layout) const {
-    return in_use.empty() || layout + 1 == layouts.size() || layout == ReadBy(partition) ||
-           layout == in_use[partition.value].former;
+    return layout + 1 == layouts.size() || layout == ReadBy(partition) ||
+           layout == (in_use.empty() ? 0 : in_use[partition.value].former);
   }
 };
 

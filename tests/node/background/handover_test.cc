@@ -30,7 +30,7 @@ class HandoverTest : public ::testing::Test {
         peers_(Bench::Self()),
         topology_(LayoutOf(1), &peers_),
         handover_({topology_, buckets_, errands_}, layout_.partition_bits()) {
-    topology_.Follow(ring::LayoutHistory(layout_), layout_.version());
+    topology_.Follow(ring::LayoutHistory(layout_));
     handover_.Follow({ReplicaCount(3)});
     Run([](uint32_t) {});
     EXPECT_TRUE(handover_.done());

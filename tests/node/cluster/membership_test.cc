@@ -37,14 +37,13 @@ class MemberTest : public ::testing::Test {
   void SetUp() override { bench_.GrantLeases(); }
   const LayoutHistory& layouts() { return *bench_.cluster().layouts(); }
   // From another member: the next layout was decided.
-  void HearOf(LayoutChange change, bool moves_by_partition = false) {
+  void HearOf(LayoutChange change) {
     LayoutHistory news = layouts();
     const auto members = ring::MembersAfter(news.newest(), {&change, 1});
     ASSERT_TRUE(members.has_value());
     auto plan = ring::PlanLayout({.members = *members, .previous = &news.newest()});
     ASSERT_TRUE(plan.has_value());
-    ASSERT_TRUE(moves_by_partition ? news.Add(ring::Target{.layout = plan->layout})
-                                   : news.Add(plan->layout));
+    ASSERT_TRUE(news.Add(plan->layout));
     bench_.Receive(Bench::Peer(2), wire::LayoutNews{.history = NewsOf(news)});
   }
   size_t BallotsAfterSomeTurns() {
@@ -67,14 +66,13 @@ TEST_F(MemberTest, NewsThatIsNoneChangesNothing) {
   EXPECT_EQ(layouts(), before);
 }
 
-TEST_F(MemberTest, AProgressNoteCountsOnlyForItsLayout) {
-  HearOf({.kind = LayoutChange::Kind::kLeave, .id = Bench::Peer(2), .member = {}});
-  ring::ProgressNote note{layouts().oldest().digest(), {.acked = 2}};
-  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = note.Encode()});
-  EXPECT_EQ(layouts().ProgressOf(Bench::Peer(3)).acked, 1U);
-  note.newest = layouts().newest().digest();
-  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = note.Encode()});
-  EXPECT_EQ(layouts().ProgressOf(Bench::Peer(3)).acked, 2U);
+TEST_F(MemberTest, HearsOfWaitingChangesInAProgressNoteOfThePreviousRelease) {
+  // The format, a layout's digest, and three versions.
+  const std::string note = "\2" + std::string(16, 'd') + "\1\1\1";
+  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = note, .waiting = "n2 leaves\n"});
+  EXPECT_THAT(bench_.cluster().waiting().Describe(layouts().newest()),
+              ::testing::ElementsAre("n2 leaves"));
+  EXPECT_EQ(CountOf(bench_, "refused_malformed"), 0U);
 }
 
 TEST_F(MemberTest, CancellingAJoinRestoresEveryOwnerAndLetsTheNewNodeLeave) {
@@ -427,8 +425,8 @@ TEST_F(MemberTest, VotesOnlyWhenItsPromiseIsDurable) {
 
 TEST_F(MemberTest, VotesOnlyWhenTheDecisionsBeforeAreDurable) {
   // The second layout is written only when the first one has been.
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(5)}, true);
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(5)});
   bench_.Receive(
       Bench::Peer(2),
       wire::LayoutBallot{.version = 4, .ballot = {.round = 1, .proposer = Bench::Peer(2)}});
@@ -439,34 +437,8 @@ TEST_F(MemberTest, VotesOnlyWhenTheDecisionsBeforeAreDurable) {
   EXPECT_EQ(bench_.cluster().View().stored_epoch, layouts().epoch());
 }
 
-TEST_F(MemberTest, SaysThatItWritesByANewLayoutOnlyWhenOlderWritesHaveEnded) {
-  bench_.Submit(PutOf("k", "v"));
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
-  EXPECT_EQ(layouts().newest().version(), 2u);
-  bench_.Sync();
-  bench_.Advance(std::chrono::milliseconds(5));
-  bench_.Sync();
-  EXPECT_EQ(layouts().ProgressOf(Bench::Self()).acked, 1u) << "a write goes by the old one still";
-  // Its deadline passes, and so it ends.
-  bench_.Advance(std::chrono::seconds(3));
-  bench_.Sync();
-  bench_.Advance(std::chrono::milliseconds(5));
-  EXPECT_EQ(layouts().ProgressOf(Bench::Self()).acked, 2u);
-}
-
-TEST_F(MemberTest, WhoLeavesWaitsForAChangeToEndAndWhatIsLostDoesNot) {
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
-  ASSERT_EQ(layouts().live().size(), 2u);
-  const LayoutChange self{.kind = LayoutChange::Kind::kRemove, .id = Bench::Self(), .member = {}};
-  ASSERT_TRUE(bench_.cluster().Order({&self, 1}).has_value());
-  EXPECT_EQ(BallotsAfterSomeTurns(), 0u);
-  const LayoutChange lost{.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}};
-  ASSERT_TRUE(bench_.cluster().Order({&lost, 1}).has_value());
-  EXPECT_GT(BallotsAfterSomeTurns(), 0u);
-}
-
 TEST_F(MemberTest, WhilePartitionsMoveANewAddressWaitsAndAJoinDoesNot) {
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
   LayoutChange order{
       .kind = LayoutChange::Kind::kJoin, .id = Bench::Self(), .member = NumberedMember(1)};
   order.member.doors.host = "127.0.1.1";
@@ -478,7 +450,7 @@ TEST_F(MemberTest, WhilePartitionsMoveANewAddressWaitsAndAJoinDoesNot) {
 }
 
 TEST_F(MemberTest, WhilePartitionsMoveAForcedLayoutNeedsAllThatStay) {
-  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)}, true);
+  HearOf({.kind = LayoutChange::Kind::kJoin, .member = NumberedMember(4)});
   const std::vector<LayoutChange> lost = {
       {.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(2), .member = {}},
       {.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}}};

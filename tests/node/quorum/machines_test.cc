@@ -70,7 +70,7 @@ TEST(Machines, EachOtherMachineGivesOneFallback) {
       LayoutOfCores({"a", "a.core2", "b", "b.core2", "c", "c.core2", "d", "d.core2"});
   Peers peers(Bench::Self());
   Topology topology(LayoutOf(1), &peers);
-  topology.Follow(ring::LayoutHistory(layout), layout.version());
+  topology.Follow(ring::LayoutHistory(layout));
   const Placement placement = topology.Place(ring::TokenOf("b", "k"), {}, {})->placement;
   ASSERT_EQ(placement.stand_ins.size(), 1u);
   std::set<std::string_view> machines{

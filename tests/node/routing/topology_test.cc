@@ -2,13 +2,11 @@
 // that it came with is the only one.
 #include "node/routing/topology.h"
 
-#include <array>
 #include <set>
 #include <vector>
 
 #include <gtest/gtest.h>
 
-#include "node/routing/placement_builder.h"
 #include "ring/planner.h"
 #include "tests/node/bench.h"
 
@@ -34,39 +32,6 @@ TEST(ReplicaCount, EachPairHasAByteOfItsOwnAndNIsItself) {
     EXPECT_EQ(ReplicaCount(before).byte(), before);
   }
   EXPECT_EQ(bytes.size(), 256u);
-}
-
-TEST(ManyLayouts, AWriteQuorumOfThePlacementIsOneInEveryLayout) {
-  Random random(1);
-  ring::LayoutHistory history(LayoutOf(9));
-  for (uint64_t k = 10; k < 22; ++k) {
-    const ring::Layout& newest = history.newest();
-    const ring::LayoutChange change{.kind = ring::LayoutChange::Kind::kReplace,
-                                    .id = newest.members()[1 + random.Below(8)].id,
-                                    .member = {.id = {1, k}, .name = "n" + std::to_string(k)}};
-    const auto plan = ring::PlanLayout({.members = ring::MembersAfter(newest, {&change, 1}).value(),
-                                        .previous = &newest,
-                                        .successions = ring::SuccessionsOf({&change, 1})});
-    ASSERT_TRUE(plan && history.Add(plan->layout));
-  }
-  Peers peers(Bench::Self());
-  Topology topology(LayoutOf(1), &peers);
-  topology.Follow(history, 1);
-  for (int key = 0; key < 50; ++key) {
-    const ring::Token token = ring::TokenOf("b", std::to_string(key));
-    const Placement placement = topology.Place(token, {}, {}).value().placement;
-    for (const ring::Layout& layout : history.live()) {
-      PlaceMask list = 0;
-      for (const ring::MemberIndex index : layout.PreferenceList(layout.PartitionOf(token), 3)) {
-        const PeerIndex peer = *peers.Find(layout.member(index).id);
-        EXPECT_TRUE(placement.IsReplica(peer) || &layout != &history.newest());
-        if (placement.IsReplica(peer)) list |= PlaceBit(placement.PlaceOf(peer));
-      }
-      for (PlaceMask places = 0; places < PlaceBit(placement.replicas.size()); ++places) {
-        ASSERT_TRUE(CountPlaces(places & list) >= 2 || !placement.IsWriteQuorum(places)) << key;
-      }
-    }
-  }
 }
 
 class ReplicasChange : public ::testing::Test {
@@ -103,7 +68,7 @@ TEST_F(ReplicasChange, ALayoutForItsSakeAloneLeavesThePartitionsWhereTheyAre) {
 }
 
 TEST_F(ReplicasChange, TheOldNumberCountsAloneUntilThereIsSuchALayout) {
-  topology_.Follow(ring::LayoutHistory(first_), first_.version());
+  topology_.Follow(ring::LayoutHistory(first_));
   const auto placed = Place(From(3, 5));
   EXPECT_EQ(placed.quorum.n, 3);
   EXPECT_EQ(placed.placement.replicas.size(), 3u);
@@ -111,7 +76,7 @@ TEST_F(ReplicasChange, TheOldNumberCountsAloneUntilThereIsSuchALayout) {
 }
 
 TEST_F(ReplicasChange, WritesNeedBothQuorumsAndReadsGoByTheOldNumber) {
-  topology_.Follow(history_, first_.version());
+  topology_.Follow(history_);
   const auto up = Place(From(3, 5));
   EXPECT_EQ(up.quorum.r, 2);
   EXPECT_EQ(up.placement.readers, 3);
@@ -130,20 +95,21 @@ TEST_F(ReplicasChange, WritesNeedBothQuorumsAndReadsGoByTheOldNumber) {
   EXPECT_TRUE(down.placement.IsWriteQuorum(0b10011));
   EXPECT_EQ(down.placement.Fewest(0b10011), 3);
 
-  topology_.Follow(history_, next_.version());
+  history_.Apply({.switched = {first_.PartitionOf(ring::TokenOf("b", "k")).value}});
+  topology_.Follow(history_);
   EXPECT_EQ(Place(From(3, 5)).quorum.r, 3);
   EXPECT_EQ(Place(From(3, 5)).placement.readers, 5);
   EXPECT_EQ(Place(From(5, 3)).placement.readers, 3);
 }
 
 TEST_F(ReplicasChange, AFigureBeyondTheOldNumberMeansAllOfThose) {
-  topology_.Follow(history_, first_.version());
+  topology_.Follow(history_);
   EXPECT_EQ(Place(From(3, 5), {.r = 5}).quorum.r, 3);
   EXPECT_FALSE(topology_.Place(ring::TokenOf("b", "k"), From(5, 3), {.r = 5}).has_value());
 }
 
-TEST_F(ReplicasChange, EveryOwnerIsFilledFromAllWhoWereOwners) {
-  topology_.Follow(history_, first_.version());
+TEST_F(ReplicasChange, NewOwnersAndThoseOfAShorterListAreFilledFromAllWhoWereOwners) {
+  topology_.Follow(history_);
   for (uint32_t i = 0; i < first_.partition_count(); ++i) {
     const ring::PartitionId partition{i};
     for (const auto& [before, now] : {std::pair<uint8_t, uint8_t>(3, 5), {5, 3}, {1, 6}}) {
@@ -154,33 +120,12 @@ TEST_F(ReplicasChange, EveryOwnerIsFilledFromAllWhoWereOwners) {
       const bool owned = std::ranges::any_of(
           old, [&](ring::MemberIndex index) { return first_.member(index).id == Bench::Self(); });
       const size_t others = static_cast<size_t>(before) - (owned ? 1 : 0);
-      EXPECT_EQ(topology_.Sources(partition, ReplicaCount(before, now)).size(), owns ? others : 0);
+      const bool copies = owns && (!owned || now < before);
+      EXPECT_EQ(topology_.Sources(partition, ReplicaCount(before, now)).size(),
+                copies ? others : 0);
     }
     EXPECT_TRUE(topology_.Sources(partition, ReplicaCount(3)).empty()) << "of other buckets";
   }
-}
-
-TEST(FoldedLists, HaveNoReadQuorumThatOneOfThemLacks) {
-  std::vector<PeerIndex> peer_of;
-  for (uint16_t i = 0; i < 8; ++i) peer_of.push_back({i});
-  const auto quorum_of = [](size_t /*machines*/) { return Placement::MachineQuorum(); };
-  Placement placement;
-  PlacementBuilder builder({}, &placement);
-  // The last list has one replica in common with the one before it.
-  for (const uint8_t first : std::to_array<uint8_t>({0, 1, 2, 3, 5})) {
-    std::vector<ring::MemberIndex> owners(3, {first});
-    owners[1].value += 1;
-    owners[2].value += 2;
-    if (first < 2) {
-      builder.AddList(owners, peer_of, {.w = 2, .r = 2}, quorum_of);
-    } else {
-      builder.FoldList(owners, peer_of, {.w = 2, .r = 2}, quorum_of);
-    }
-  }
-  const Placement::WriteSet& folded = placement.write_sets[Placement::kLayoutsMax - 1];
-  ASSERT_EQ(CountPlaces(folded.places), 1);
-  EXPECT_FALSE(placement.IsReadQuorumOf(folded, ~PlaceMask{0}));
-  EXPECT_TRUE(placement.IsReadQuorumOf(placement.write_sets[1], ~PlaceMask{0}));
 }
 
 }  // namespace

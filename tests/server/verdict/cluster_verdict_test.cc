@@ -147,7 +147,7 @@ wire::ClientRequest PutInDrawn(const std::string& bucket, const std::string& key
 insight::BucketRules RulesAsSent(const ring::Layout& layout, const node::BucketTable& table,
                                  BucketNaming naming = BucketNaming::kShown) {
   const ring::LayoutHistory history(layout);
-  const auto rules = BucketRulesOf(&history, layout.version(), table, naming);
+  const auto rules = BucketRulesOf(&history, table, naming);
   return insight::BucketRulesFromJson(insight::ToJson(rules.value())).value();
 }
 

@@ -26,11 +26,14 @@ class HeldPartitions {
 
   HeldPartitions(uint64_t members, uint8_t n) : n_(n), history_(FirstLayout(members)) {
     EXPECT_TRUE(table_.Set("locks", {.consistency = node::Consistency::kLinearizable, .n = n}));
-    for (uint32_t i = 0; i < ring::PartitionCount(kBits); ++i) holders_.push_back(OwnersOf(i));
+    for (uint32_t i = 0; i < ring::PartitionCount(kBits); ++i)
+      holders_.push_back(OwnersOf(i, history_.newest()));
   }
 
   const ring::LayoutHistory& history() const { return history_; }
   insight::LostBuckets& recorded() { return recorded_; }
+  // A former replica has handed over the last copy, and nothing records who has it now.
+  bool has_unrecorded_copy() const { return has_unrecorded_copy_; }
 
   void Change(const std::set<size_t>& removed, size_t added) {
     std::vector<ring::Member> members;
@@ -49,22 +52,18 @@ class HeldPartitions {
     Mark();
   }
 
-  // The member copies its partitions from those who hold them.
-  void Fill(NodeId member) {
-    for (uint32_t i = 0; i < holders_.size(); ++i) {
-      if (!holders_[i].empty() && OwnersOf(i).contains(member)) holders_[i].insert(member);
-    }
-    const uint64_t version = history_.newest().version();
-    history_.Advance(member, {.acked = version, .synced = version});
-    Mark();
-  }
-
-  void Settle() {
-    const ring::Layout newest = history_.newest();
-    for (const ring::Member& member : newest.members()) Fill(member.id);
-    history_ = ring::LayoutHistory(newest);
-    for (uint32_t i = 0; i < holders_.size(); ++i) {
-      if (!holders_[i].empty()) holders_[i] = OwnersOf(i);
+  // The partition takes its next step. Before a switch, its new replicas copy from the holders.
+  void Step(uint32_t partition) {
+    const ring::PartitionState state = history_.table().Of({partition});
+    std::set<NodeId>& holders = holders_[partition];
+    if (state.former != 0) {
+      const std::set<NodeId> owners = OwnersOf(partition, *history_.Find(state.serving));
+      const auto hands_over = [&](NodeId holder) { return !owners.contains(holder); };
+      has_unrecorded_copy_ |= std::erase_if(holders, hands_over) > 0 && holders.empty();
+      history_.Apply({.released = {partition}});
+    } else if (state.serving < history_.newest().version()) {
+      if (!holders.empty()) holders.merge(OwnersOf(partition, history_.newest()));
+      history_.Apply({.switched = {partition}});
     }
   }
 
@@ -91,10 +90,10 @@ class HeldPartitions {
     while (members.size() < count) members.push_back(NextMember());
     return ring::PlanLayout({.members = members, .partition_bits = kBits})->layout;
   }
-  std::set<NodeId> OwnersOf(uint32_t partition) const {
+  std::set<NodeId> OwnersOf(uint32_t partition, const ring::Layout& layout) const {
     std::set<NodeId> owners;
-    for (const ring::MemberIndex index : history_.newest().PreferenceList({partition}, n_)) {
-      owners.insert(history_.newest().member(index).id);
+    for (const ring::MemberIndex index : layout.PreferenceList({partition}, n_)) {
+      owners.insert(layout.member(index).id);
     }
     return owners;
   }
@@ -105,6 +104,7 @@ class HeldPartitions {
   ring::LayoutHistory history_;
   std::vector<std::set<NodeId>> holders_;
   insight::LostBuckets recorded_;
+  bool has_unrecorded_copy_ = false;
 };
 
 std::vector<uint32_t> WithoutReplica(const ring::BucketLoss& loss) {
@@ -337,23 +337,18 @@ TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
     const auto pick = [&] {
       return random.Between(0, cluster.history().newest().members().size() - 1);
     };
-    // A member reports only the last layout that it has copied for.
-    bool has_unreported_copy = false;
-    for (int step = 0; step < 5; ++step) {
-      if (random.Between(0, 3) == 0) cluster.Settle();
+    for (int change = 0; change < 5; ++change) {
       std::set<size_t> removed;
       for (uint64_t i = random.Between(0, 2); i > 0; --i) removed.insert(pick());
       cluster.Change(removed, random.Between(removed.size() / 2, 2));
-      const std::vector<uint32_t> marked = WithoutReplica(cluster.recorded().Of("locks"));
-      ASSERT_TRUE(std::ranges::includes(marked, cluster.WithoutHolder())) << seed;
-      ASSERT_TRUE(marked == cluster.WithoutHolder() || has_unreported_copy) << seed;
+      const ring::BucketLoss loss = cluster.recorded().Of("locks");
+      ASSERT_TRUE(std::ranges::includes(loss.partitions, cluster.WithoutHolder())) << seed;
+      ASSERT_TRUE(WithoutReplica(loss) == cluster.WithoutHolder() || cluster.has_unrecorded_copy())
+          << seed;
       for (uint64_t i = random.Between(0, 3); i > 0; --i) {
-        const ring::LayoutHistory& history = cluster.history();
-        const NodeId member = history.newest().members()[pick()].id;
-        const uint64_t synced = history.ProgressOf(member).synced;
-        has_unreported_copy |=
-            synced > history.oldest().version() && synced < history.newest().version();
-        cluster.Fill(member);
+        for (uint32_t partition = 0; partition < 1U << HeldPartitions::kBits; ++partition) {
+          if (random.Chance(1, 2)) cluster.Step(partition);
+        }
       }
     }
     if (!WithoutReplica(cluster.recorded().Of("locks")).empty()) ++seeds_with_loss;

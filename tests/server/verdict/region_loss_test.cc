@@ -1,3 +1,4 @@
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -75,9 +76,9 @@ TEST_F(RegionLossTest, WritesCountInTheRegionThatABucketIsLeaving) {
   table_.SetBefore(2, {{"orders", 3}}, {{"orders", {{"eu", 3}, {"us", 1}}}});
   ChangeTo(members);
   // The two that are lost had not switched their reads, and took writes in eu.
-  for (const uint64_t number : {3U, 4U}) {
-    history_.Advance({1, number}, {.acked = 2, .synced = 2, .reading = 2});
-  }
+  std::vector<uint32_t> all(history_.newest().partition_count());
+  std::iota(all.begin(), all.end(), 0U);
+  history_.Apply({.switched = all});
   ChangeTo({MemberIn("us", 3), MemberIn("eu", 4)});
   EXPECT_TRUE(Lost().Contains("orders"));
 }

@@ -20,13 +20,7 @@ class MoveBugs {
  public:
   explicit MoveBugs(PlantedBug bug) : bug_(bug) {}
 
-  // Whether the bug is in the mechanism that moves all partitions together.
-  bool NeedsWholeRing() const {
-    return bug_ == PlantedBug::kReportAhead || bug_ == PlantedBug::kCancelKeepsLayout;
-  }
-
   cluster::View FirstView(cluster::View view) const;
-  // These are only for layouts with a table.
   void PlantInSend(const ring::LayoutHistory& layouts, NodeId self, wire::PeerMessage* message);
   void PlantInMessage(const ring::LayoutHistory& layouts, NodeId self,
                       wire::PeerMessage* message) const;

@@ -71,7 +71,6 @@ enum class PlantedBug : uint16_t {
   kColdIsEmpty,         // a row that is not in memory is taken for an empty one
   kScanEndsEarly,       // a scan that meets a row it cannot read ends as if there were no more
   kSlowAskedFirst,      // replicas are asked in the order of the ring, however slow
-  kReportAhead,         // a node says that it goes by a layout which its view does not have yet
   kFoundUnasked,        // a first seed that has lost its disk founds a cluster and asks nobody
   kSettingsMute,        // members do not tell each other the settings
   kSettingsForgotten,   // a restart forgets the settings
@@ -162,7 +161,6 @@ enum class PlantedBug : uint16_t {
   kOrderUnjudged,         // a change begins whichever members are down
   kForceSkipsCopy,        // a member that answers is removed without a handover
   kCancelKeepsOrders,     // a cancellation ignores the changes that wait
-  kCancelKeepsLayout,     // a cancelled layout needs its quorum until all members answer
   kQuorumLossUnmarked,    // only the loss of all replicas is marked
   kListEmptiedByMove,     // the list of losses is emptied without a verification
   kFourLayoutsOnly,       // no member is removed while four layouts are live
@@ -387,7 +385,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "cold-is-empty",
                         "scan-ends-early",
                         "slow-asked-first",
-                        "report-ahead",
                         "found-unasked",
                         "settings-mute",
                         "settings-forgotten",
@@ -476,7 +473,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "order-unjudged",
                         "force-skips-copy",
                         "cancel-keeps-orders",
-                        "cancel-keeps-layout",
                         "quorum-loss-unmarked",
                         "list-emptied-by-move",
                         "four-layouts-only",

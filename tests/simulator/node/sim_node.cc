@@ -213,8 +213,6 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   }
   if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
   if (IsOld()) options.newest_format = storage::kCommonFormatMin;
-  options.moves_by_partition =
-      !move_bugs_.NeedsWholeRing() && (life_ > 1 || !setting_.plan->BeginsWithWholeRing());
   if (replaces_) options.replaces = member_.name;
   storage::Identity stored = identity;
   if (setting_.bug == PlantedBug::kAgreedTimeForgotten) stored.agreed_time = {};
@@ -542,7 +540,7 @@ void SimNode::OnEvent(const Event& event) {
     case Event::Kind::kTick:
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
-      TickAdmin();
+      if (admin_ && views_.empty()) admin_->Tick(ProcessNow());
       for (const ring::LayoutChange& order : move_bugs_.RepeatedOrders()) {
         static_cast<void>(cluster_->Order({&order, 1}));
       }
@@ -553,7 +551,7 @@ void SimNode::OnEvent(const Event& event) {
            .syncing_for = syncing_ ? MachineNow().monotonic - sync_began_at_ : Duration{},
            .syncs = turns_->counters().syncs,
            .last_sync = last_sync_});
-      if (HasTable()) {
+      if (layouts() != nullptr) {
         for (auto& [from, notice] : move_bugs_.MadeUpNotices(*layouts(), id())) {
           node_->Receive(ProcessNow(), from, std::move(notice));
         }
@@ -636,14 +634,6 @@ void SimNode::TakeReport() {
   PlantInReport(&report);
   if (!admin_) cluster_->Follow(report);
   Perform();
-}
-
-void SimNode::TickAdmin() {
-  if (admin_) {
-    if (views_.empty()) admin_->Tick(ProcessNow());
-  } else if (cluster_->CancelledChangeEnding() == cluster::CancellationEnd::kSafe) {
-    cluster_->EndCancelledChange(ProcessNow());
-  }
 }
 
 wire::AdminReply SimNode::CallAdmin(const wire::AdminRequest& request) {

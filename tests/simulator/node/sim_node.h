@@ -317,7 +317,6 @@ class SimNode {
   void ExchangeViews();
   void TakeView();
   void TakeReport();
-  void TickAdmin();
   void ArmTick();
   void CheckTables();
   // A node that is behind a removal of tombstones keeps all its values.
@@ -362,7 +361,6 @@ class SimNode {
   bool IsOld() const {
     return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
   }
-  bool HasTable() const { return layouts() != nullptr && layouts()->table() != nullptr; }
   node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;

@@ -49,11 +49,8 @@ void SimNode::PlantInIdentity(storage::Identity* identity) {
 
 void SimNode::PlantInReport(cluster::Report* report) const {
   if (layouts() == nullptr) return;
-  if (HasTable()) move_bugs_.PlantInReport(*layouts(), *node_, report);
+  move_bugs_.PlantInReport(*layouts(), *node_, report);
   if (setting_.bug == PlantedBug::kDrainUnsent) report->emptied_by = layouts()->newest().version();
-  if (setting_.bug != PlantedBug::kReportAhead) return;
-  report->progress.acked = layouts()->newest().version();
-  report->progress.reading = report->progress.acked;
 }
 
 bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
@@ -433,13 +430,6 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     auto* reply = std::get_if<wire::SegmentReply>(message);
     if (reply != nullptr && !reply->rows.empty()) reply->rows.pop_back();
   }
-  if (setting_.bug == PlantedBug::kSyncedAtOnce || setting_.bug == PlantedBug::kRegionReadsEarly) {
-    if (auto* news = std::get_if<wire::LayoutNews>(message)) {
-      auto history = ring::LayoutHistory::Decode(news->history).value_or(*layouts());
-      history.Advance(member_.id, {.synced = history.newest().version()});
-      news->history = history.Encode();
-    }
-  }
   if (setting_.bug == PlantedBug::kHandoverUnheard) {
     // Whatever the owner says, the record is gone, unless the disk fails just now.
     const auto drop = [&](const std::string& key) {
@@ -465,7 +455,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     const ring::Member* const self = layouts()->newest().Find(id());
     if (self != nullptr && self->leaving) return false;
   }
-  if (HasTable()) move_bugs_.PlantInSend(*layouts(), id(), message);
+  if (layouts() != nullptr) move_bugs_.PlantInSend(*layouts(), id(), message);
   region_bugs_.PlantInSend(to, message);
   server_->table_bugs().PlantInSend(*message);
   return true;
@@ -499,7 +489,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
       news != nullptr && setting_.bug == PlantedBug::kFormatUntold) {
     news->common_format = 0;
   }
-  if (HasTable()) move_bugs_.PlantInMessage(*layouts(), id(), message);
+  if (layouts() != nullptr) move_bugs_.PlantInMessage(*layouts(), id(), message);
   PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {

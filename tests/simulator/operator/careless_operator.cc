@@ -270,7 +270,7 @@ void CarelessOperator::Cancel() {
     }
   }
   if (!answer || answer->at("changes").empty() || !is_only_change ||
-      asked->layouts()->ReadBySome() != oldest)
+      asked->layouts()->table().OldestServing() != oldest)
     return;
   const auto former = server::BucketRulesIn(asked->layouts()->oldest(), asked->buckets());
   const auto views = insight::ViewsOf(cluster_.Gather(asked));

@@ -54,7 +54,6 @@ void SimAdmin::Tick(Now now) {
   if (HidesLoss() || marker_.Record(now, config_, &node_, nullptr, &cluster_, &random_)) {
     cluster_.Follow(node_.report());
   }
-  if (bug_ != PlantedBug::kCancelKeepsLayout) gate_.EndCancelledChange(now, node_, &cluster_);
   if (bug_ == PlantedBug::kFourLayoutsOnly && cluster_.layouts() != nullptr &&
       cluster_.layouts()->live().size() >= 4) {
     return cluster_.Permit(now, {});
@@ -133,8 +132,7 @@ insight::BucketRules SimAdmin::Rules() const {
   const ring::LayoutHistory& layouts = *cluster_.layouts();
   if (bug_ == PlantedBug::kVerdictIgnoresChange)
     return server::BucketRulesIn(layouts.oldest(), node_.buckets());
-  return *server::BucketRulesOf(&layouts, layout().version(), node_.buckets(),
-                                server::BucketNaming::kShown);
+  return *server::BucketRulesOf(&layouts, node_.buckets(), server::BucketNaming::kShown);
 }
 
 }  // namespace eddy::sim

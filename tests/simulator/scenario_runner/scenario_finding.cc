@@ -176,11 +176,9 @@ Finding ScenarioRun::FindLayout(const Condition& condition) {
   uint64_t number = layouts->newest().version();
   if (condition.kind == Condition::Kind::kMembers) number = layouts->newest().members().size();
   if (condition.kind == Condition::Kind::kUnswitched) {
-    const ring::PartitionTable* const table = layouts->table();
-    if (table == nullptr) return {false, fmt::format("{} knows of no move", NameOf(node))};
-    number = static_cast<uint64_t>(std::ranges::count_if(table->states(), [&](const auto& state) {
-      return state.serving != layouts->newest().version();
-    }));
+    number = static_cast<uint64_t>(std::ranges::count_if(
+        layouts->table().states(),
+        [&](const auto& state) { return state.serving != layouts->newest().version(); }));
   }
   return {condition.count.Admits(number),
           fmt::format("{} knows {}", NameOf(node), Describe(*layouts))};

@@ -39,11 +39,10 @@ struct LargeRing::Member {
     auto identity = storage::OpenIdentity(&engine, {.cluster = "large", .node = self.id}, &random);
     identity->layouts = layouts;
     store.emplace(&engine, identity->lease, &trees);
-    cluster.emplace(cluster::Options{.cluster = "large",
-                                     .founder = false,
-                                     .moves_by_partition = ring.moves_by_partition,
-                                     .partition_bits = ring.partition_bits},
-                    self, *identity, random.Fork());
+    cluster.emplace(
+        cluster::Options{
+            .cluster = "large", .founder = false, .partition_bits = ring.partition_bits},
+        self, *identity, random.Fork());
     node::NodeOptions options;
     options.partition_bits = ring.partition_bits;
     options.anti_entropy_period = options.reap_after = Duration{};

@@ -22,7 +22,6 @@ class LargeRing {
   struct Options {
     size_t members = 0;
     unsigned partition_bits = ring::kPartitionBitsDefault;
-    bool moves_by_partition = true;
   };
   struct Cost {
     uint64_t bytes = 0;

@@ -57,13 +57,12 @@ uint64_t MeasureRing(size_t size) {
 
 // A thirtieth of the members join and as many leave. A hundredth are down, others every minute.
 // False: that has not ended in time.
-bool MeasureChurn(size_t size, bool moves_by_partition) {
+bool MeasureChurn(size_t size) {
   constexpr std::chrono::minutes kOutage{1};
   const size_t changes = std::max<size_t>(size / 30, 1);
   const size_t absent = std::max<size_t>(size / 100, 1);
-  LargeRing members({.members = size,
-                     .partition_bits = static_cast<unsigned>(std::bit_width(4 * size)),
-                     .moves_by_partition = moves_by_partition});
+  LargeRing members(
+      {.members = size, .partition_bits = static_cast<unsigned>(std::bit_width(4 * size))});
   members.Run(std::chrono::seconds(5));
   members.TakeCost();
   size_t next_down = 1;
@@ -81,18 +80,16 @@ bool MeasureChurn(size_t size, bool moves_by_partition) {
   for (int outage = 0; !has_ended && outage * kOutage < kRingChangeMax; ++outage) {
     if (outage > 0) change_outage();
     has_ended = members.RunUntil(kOutage, [&] { return HasSettledWith(members, size); });
-    if (const ring::PartitionTable* const table = members.layouts().table()) {
-      const auto waits = [&](const ring::PartitionState& state) {
-        return state.serving < members.layouts().newest().version();
-      };
-      fmt::print("minute {}: {} of {} partitions have not switched\n", outage + 1,
-                 std::ranges::count_if(table->states(), waits), table->states().size());
-    }
+    const auto states = members.layouts().table().states();
+    const auto waits = [&](const ring::PartitionState& state) {
+      return state.serving < members.layouts().newest().version();
+    };
+    fmt::print("minute {}: {} of {} partitions have not switched\n", outage + 1,
+               std::ranges::count_if(states, waits), states.size());
   }
   const LargeRing::Cost cost = members.TakeCost();
-  fmt::print("{} members, {}: {} after {} ms and {} kB\n", size,
-             moves_by_partition ? "by partition" : "all together",
-             has_ended ? "ended" : "not ended", cost.time.count(), cost.bytes / 1000);
+  fmt::print("{} members: {} after {} ms and {} kB\n", size, has_ended ? "ended" : "not ended",
+             cost.time.count(), cost.bytes / 1000);
   return has_ended;
 }
 
@@ -110,9 +107,7 @@ TEST(LargeRings, MembersThatStartTogetherSendEachOtherLittle) {
 }
 
 TEST(LargeRings, MembersComeAndGoWhileSomeAreAlwaysDown) {
-  EXPECT_TRUE(MeasureChurn(WantedRingSize(30), true));
-  // For comparison only, because it need not end.
-  if (WantedRingSize(0) > 0) MeasureChurn(WantedRingSize(0), false);
+  EXPECT_TRUE(MeasureChurn(WantedRingSize(30)));
 }
 
 }  // namespace

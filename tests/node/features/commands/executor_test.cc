@@ -553,12 +553,12 @@ TEST_F(ProgramGroupTest, ANewLayoutIsAcknowledgedOnlyWhenProgramsInLineHaveWritt
   bench_.cluster().Receive(bench_.now(), peers_[0], wire::LayoutNews{.history = layouts.Encode()});
   node.Follow(bench_.now(), bench_.cluster().View());
   node.Tick(bench_.now());
-  EXPECT_EQ(node.report().progress.acked, 1u);
+  EXPECT_FALSE(node.Moves()->use_target.contains(Bench::Self()));
 
   Settle();
-  bench_.Advance(std::chrono::milliseconds(5));
+  bench_.Advance(std::chrono::milliseconds(50));
   EXPECT_EQ(RepliesTo({1001}), Values{"a"});
-  EXPECT_EQ(node.report().progress.acked, 2u);
+  EXPECT_TRUE(node.Moves()->use_target.contains(Bench::Self()));
 }
 
 TEST_F(ProgramGroupTest, BlockingProgramsThatFindNothingSleepWhileTheOthersTake) {

@@ -65,7 +65,7 @@ TEST(RegionVoters, AllCountWhileTheirRegionIsBeingRemoved) {
       "locks", {.consistency = Consistency::kLinearizable, .regions = {{"eu", 3}, {"us", 2}}}));
   Peers peers(Bench::Self());
   Topology topology(LayoutOf(1), &peers);
-  topology.Follow(history, history.oldest().version());
+  topology.Follow(history);
   topology.Follow(buckets);
 
   const Placement placement =
@@ -79,7 +79,7 @@ TEST(RegionVoters, AllCountWhileTheirRegionIsBeingRemoved) {
 class NeighbourReports : public ::testing::Test {
  protected:
   NeighbourReports() {
-    topology_.Follow(ring::LayoutHistory(LayoutOf(3)), LayoutOf(3).version());
+    topology_.Follow(ring::LayoutHistory(LayoutOf(3)));
     for (const PeerIndex peer : topology_.neighbours()) {
       peers_.Up(peer, now_);
       Report(peer, kLongAgo);
