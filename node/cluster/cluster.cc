@@ -102,13 +102,13 @@ void Cluster::Tick(Now now) {
   gossiper_.CompareClocks(now, layouts());
   StoreAgreedTime(now);
   GoWhenEmptied(now);
-  membership_.TendOrders(context, [this](NodeId member) {
+  membership_.orders().Tend(now, connected_, [this](NodeId member) {
     const gossip::MemberState* const known = swim() == nullptr ? nullptr : swim()->Find(member);
     return known != nullptr && known->IsHere();
   });
   membership_.Tick(context);
-  KeepHold(context);
-  WriteRows();
+  KeepHold(now);
+  SpreadOrders(now);
   Publish();
 }
 
@@ -131,7 +131,7 @@ void Cluster::GoWhenEmptied(Now now) {
   const ring::LayoutChange go{.kind = ring::LayoutChange::Kind::kRemove, .id = id()};
   // Its leave was cancelled at the last moment, so it holds data again.
   if (!newest.Find(id())->leaving && std::exchange(has_asked_to_go_, false)) {
-    membership_.Withdraw(go);
+    membership_.orders().Withdraw(go);
   }
   const bool may_go = newest.version() == report_.emptied_by && newest.Find(id())->leaving;
   // A new weight keeps this node, and had to wait for the end of the handover.
@@ -147,7 +147,7 @@ void Cluster::GoWhenEmptied(Now now) {
   const Orderer itself{
       .by = fmt::format("{} itself, after handing over its data", membership_.self().name),
       .at = now.wall};
-  is_kept_ = !membership_.Order({&go, 1}, itself);  // then again with the next tick
+  is_kept_ = !membership_.orders().Order({&go, 1}, itself);  // then again with the next tick
 }
 
 // --- What people order
@@ -171,42 +171,36 @@ Status Cluster::Force(Now now, std::span<const ring::LayoutChange> changes,
 
 void Cluster::Permit(Now now, const Permission& permission) {
   Context context = ContextAt(now);
-  membership_.Permit(context, permission);
+  membership_.orders().Permit(now.wall, permission);
+  membership_.TellOfOrders(context);
 }
 
 void Cluster::WithdrawAll(Now now, const Orderer& orderer) {
-  Context context = ContextAt(now);
-  membership_.WithdrawAll(context, orderer);
-  WriteRows();
+  membership_.orders().WithdrawAll(orderer);
+  SpreadOrders(now);
 }
 
 Status Cluster::Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer) {
-  Context context = ContextAt({.monotonic = {}, .wall = orderer.at});
-  const Status accepted = membership_.Accept(context, changes, orderer);
-  WriteRows();
+  const Status accepted = membership_.orders().Accept(changes, orderer);
+  SpreadOrders({.monotonic = {}, .wall = orderer.at});
   return accepted;
 }
 
 Status Cluster::Cancel(const Orderer& orderer) {
-  Context context = ContextAt({.monotonic = {}, .wall = orderer.at});
-  const Status accepted = membership_.Cancel(context, orderer);
-  WriteRows();
+  const Status accepted = membership_.orders().Cancel(orderer);
+  SpreadOrders({.monotonic = {}, .wall = orderer.at});
   return accepted;
 }
 
 Status Cluster::Defer(Now now, SettingsOrder order, std::string text) {
-  Context context = ContextAt(now);
-  const Status accepted = membership_.Defer(context, std::move(order), std::move(text));
-  WriteRows();
+  const Status accepted = membership_.orders().Defer(std::move(order), std::move(text));
+  SpreadOrders(now);
   return accepted;
 }
 
-void Cluster::EndOrder(OrderId id, const Orderer& ender, std::string_view reason,
-                       Membership::End end) {
-  Context context = ContextAt({.monotonic = {}, .wall = ender.at});
-  membership_.EndOrder(id, ender, reason, end);
-  membership_.PublishBook(context);
-  WriteRows();
+void Cluster::EndOrder(OrderId id, const Orderer& ender, std::string_view reason, OrderEnd end) {
+  membership_.orders().End(id, ender, reason, end);
+  SpreadOrders({.monotonic = {}, .wall = ender.at});
 }
 
 Status Cluster::Stage(Now now, std::span<const ring::LayoutChange> changes) {
@@ -249,7 +243,7 @@ const LayoutNote* Cluster::FindHold() const {
   return log().Find(wire::UpgradeHoldEntry(common_format()));
 }
 
-void Cluster::KeepHold(Context& context) {
+void Cluster::KeepHold(Now now) {
   NoteAdmission();
   if (!IsUpgradeHeld() || !membership_.IsMember()) return;
   owes_hold_ = false;
@@ -257,8 +251,8 @@ void Cluster::KeepHold(Context& context) {
   if (hold != nullptr && !log().IsAging(*hold)) return;
   const Orderer orderer{
       .by = hold != nullptr ? hold->by : "hold_upgrade of " + membership_.self().name,
-      .at = hold != nullptr ? hold->at : context.now.wall};
-  membership_.Announce(context, orderer, wire::UpgradeHoldEntry(common_format()));
+      .at = hold != nullptr ? hold->at : now.wall};
+  membership_.orders().Announce(orderer, wire::UpgradeHoldEntry(common_format()));
 }
 
 Status Cluster::HoldUpgrade(Now now, const Orderer& orderer) {
@@ -270,10 +264,8 @@ Status Cluster::HoldUpgrade(Now now, const Orderer& orderer) {
                             common_format()));
   }
   if (IsUpgradeHeld()) return {};
-  Context context = ContextAt(now);
-  context.holds_upgrade = true;
-  membership_.Announce(context, orderer, wire::UpgradeHoldEntry(common_format()));
-  WriteRows();
+  membership_.orders().Announce(orderer, wire::UpgradeHoldEntry(common_format()));
+  SpreadOrders(now);
   return {};
 }
 
@@ -284,15 +276,20 @@ Status Cluster::MayFinishUpgrade() const {
 Status Cluster::FinishUpgrade(Now now, const Orderer& orderer) {
   if (Status ok = MayFinishUpgrade(); !ok || format_.is_newest()) return ok;
   format_.Raise();
-  Context context = ContextAt(now);
-  membership_.Announce(context, orderer,
-                       fmt::format("the upgrade to format {} is finished", common_format()));
-  WriteRows();
+  membership_.orders().Announce(
+      orderer, fmt::format("the upgrade to format {} is finished", common_format()));
+  SpreadOrders(now);
   Publish();
   return {};
 }
 
 // --- What goes out
+
+void Cluster::SpreadOrders(Now now) {
+  Context context = ContextAt(now);
+  membership_.TellOfOrders(context);
+  WriteRows();
+}
 
 void Cluster::WriteRows() {
   const auto write = [this](uint64_t id, std::string key, std::string row) {
@@ -381,7 +378,7 @@ void Cluster::TakeEffects(Effects* effects) {
 
 std::array<TableSize, Cluster::kTables> Cluster::Tables() const {
   return {{
-      {"orders", orders().size(), Membership::kOrdersMax},
+      {"orders", orders().size(), OrderKeeper::kOrdersMax},
       {"staged", membership_.stage().size(), Membership::kStagedMax},
       {"settings-orders", membership_.settings().orders(), SettingsBook::kOrdersMax},
       {"gossip-broadcasts", swim() == nullptr ? 0 : swim()->broadcasts_queued(), members_max_ + 1},

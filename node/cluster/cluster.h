@@ -76,35 +76,35 @@ class Cluster {
   }
   // Founds a cluster though seeds are missing; see Membership::FoundNow.
   Status Found(Now now);
-  // Orders changes of the cluster.
+  // Orders changes of the cluster; see node/cluster/order_keeper.h.
   Status Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
-  const std::vector<ring::LayoutChange>& orders() const { return membership_.orders(); }
-  Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
+  const std::vector<ring::LayoutChange>& orders() const { return membership_.orders().changes(); }
+  Result<ring::Layout> PlanCancel() const { return membership_.orders().PlanCancel(); }
   Status Cancel(const Orderer& orderer = {});
-  bool IsCancelling() const { return membership_.IsCancelling(); }
+  bool IsCancelling() const { return membership_.orders().reversal() != nullptr; }
   // Changes that wait (node/cluster/waiting_changes.h). All of these require a member.
-  const WaitingChanges& waiting() const { return membership_.waiting(); }
+  const WaitingChanges& waiting() const { return membership_.orders().waiting(); }
   void Permit(Now now, const Permission& permission);
   Status Defer(Now now, SettingsOrder order, std::string text);
-  const OrderBook& book() const { return membership_.book(); }
-  Membership::LogRevisions log_revisions() const { return membership_.log_revisions(); }
+  const OrderBook& book() const { return membership_.orders().book(); }
+  LogRevisions log_revisions() const { return membership_.orders().revisions(); }
   std::vector<std::pair<OrderId, BucketOrder>> HeldBucketOrders() const {
-    return membership_.HeldBucketOrders();
+    return membership_.orders().HeldBucketOrders();
   }
-  void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, Membership::End end);
+  void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, OrderEnd end);
   void WithdrawAll(Now now, const Orderer& orderer);
   // Whether a vote has gone too far to be withdrawn, and is not decided yet.
   bool IsUndecided() const { return membership_.IsUndecided(); }
   // This node has handed over all its data, and has ordered its own removal.
   bool has_asked_to_go() const { return has_asked_to_go_; }
   Result<ring::Plan> PlanOnly(std::span<const ring::LayoutChange> changes) const {
-    return membership_.PlanOnly(changes);
+    return membership_.orders().PlanOnly(changes);
   }
   // Without a vote; see Membership::Force for what that may break.
   Status Force(Now now, std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
   // What would come of these changes, with those that wait already; nothing is ordered.
   Result<ring::Plan> PlanOf(std::span<const ring::LayoutChange> changes) const {
-    return membership_.PlanOf(changes);
+    return membership_.orders().PlanOf(changes);
   }
   // Changes that are staged, with these; staging them, ordering all that is staged as one layout,
   // and dropping it.
@@ -123,7 +123,7 @@ class Cluster {
     return !format_.is_newest() && (owes_hold_ || FindHold() != nullptr);
   }
   // Who has ordered the layouts that there were.
-  const LayoutLog& log() const { return membership_.log(); }
+  const LayoutLog& log() const { return membership_.orders().log(); }
   // What is decided beside the layouts, and has a change of it made: see Membership::Order.
   const Settings& settings() const { return membership_.settings().now(); }
   // The version of the settings on that member's disk, as far as is known here; 0 without tables.
@@ -176,13 +176,15 @@ class Cluster {
   bool IsStranger(NodeId peer) const;
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();
+  // Tells the peers of changed orders, and stores them.
+  void SpreadOrders(Now now);
   void StoreAgreedTime(Now now);
   void Publish();
   void NoteAdmission();
   void UpdateFormat();
   const LayoutNote* FindHold() const;
   // Notes the hold that the options ask for, and renews one before it drops out of the log.
-  void KeepHold(Context& context);
+  void KeepHold(Now now);
   // Whoever leaves goes when nothing is left with it.
   void GoWhenEmptied(Now now);
 

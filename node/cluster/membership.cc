@@ -44,6 +44,7 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
       self_(std::move(self)),
       stage_(random_.NextId<ActorId>()),
       voting_(self_.id, identity.votes),
+      orders_(self_.id, options.replicas, {history_, former_, settings_}, identity.layout_log),
       layouts_durable_(identity.layouts) {
   if (!identity.layouts.empty()) {
     // The rows were checked when they were read.
@@ -56,20 +57,8 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
   // A new member that crashed after writing the settings has its layouts only in their row. It
   // tells nobody of them until their own row is written.
   if (history_ && identity.layouts.empty()) Changed();
-  if (auto stored = LogAndOrders::Decode(identity.layout_log)) {
-    log_ = std::move(stored->log);
-    book_ = std::move(stored->book);
-    log_told_ = identity.layout_log;
-  }
   if (history_) stored_epoch_ = history_->epoch();
-  // It may be somewhere else than it was.
-  if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
-    orders_.push_back({.kind = Kind::kJoin, .id = self_.id, .member = self_});
-  }
-  // It began without a zone. One that the layout has already is only changed by an operator.
-  if (IsMember() && history_->newest().Find(self_.id)->zone.empty() && !self_.zone.empty()) {
-    orders_.push_back({.kind = Kind::kZone, .id = self_.id, .member = self_});
-  }
+  orders_.OrderOwnUpdates(self_);
 }
 
 std::string_view Membership::Awaits() const {
@@ -80,69 +69,6 @@ std::string_view Membership::Awaits() const {
   if (!refusal_.empty()) return refusal_;
   if (!tellers_.empty()) return "waiting to join the cluster";
   return missing_.empty() ? "looking for the cluster" : std::string_view(missing_);
-}
-
-Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange> changes) const {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
-  std::vector<LayoutChange> orders = orders_;
-  for (const LayoutChange& change : changes) {
-    std::erase_if(orders, [&](const LayoutChange& order) { return Supersedes(change, order); });
-    if (std::ranges::find(orders, change) == orders.end()) orders.push_back(change);
-  }
-  if (orders.size() > kOrdersMax) {
-    return Fail(Code::kBusy, "too many membership changes are waiting; try again later");
-  }
-  return orders;
-}
-
-Status Membership::CheckNewRegions(std::span<const ring::Member> members) const {
-  std::set<std::string_view> regions;
-  for (const ring::Member& member : members) regions.insert(member.region);
-  const bool any_new = std::ranges::any_of(regions, [&](std::string_view name) {
-    return history_->newest().FindRegion(name) == nullptr;
-  });
-  if (!any_new) return {};
-  if (regions.size() > ring::kRegionsMax) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("nothing was changed: a cluster has at most {} regions; use zones for "
-                            "places that are close to each other",
-                            ring::kRegionsMax));
-  }
-  // Or a new region could get the id of one that an older live layout still has.
-  if (!DataMoves()) return {};
-  return Fail(Code::kBusy,
-              "nothing was changed: data is still moving, and regions can change only after that: "
-              "'eddyctl cluster wait' waits for it");
-}
-
-Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& orderer) {
-  auto orders = With(changes);
-  if (!orders) return std::unexpected(orders.error());
-  if (auto members = MembersAfter(history_->newest(), *orders); !members) {
-    return std::unexpected(members.error());
-  } else if (Status ok = CheckNewRegions(*members); !ok) {
-    return ok;
-  }
-  for (const LayoutChange& change : changes) {
-    const bool is_new = std::ranges::find(orders_, change) == orders_.end();
-    if (orderer.by.empty() || !is_new || order_notes_.size() >= kOrdersMax) continue;
-    order_notes_.push_back({change, Describe(history_->newest(), change), orderer});
-  }
-  if (orders_ != *orders) waiting_.Revoke();
-  orders_ = *std::move(orders);
-  for (const LayoutChange& change : changes) {
-    const auto is_superseded = [&](const AcceptedOrder& each) {
-      return each.change && Supersedes(change, *each.change) && !IsCarriedOut(each) &&
-             std::ranges::count(changes, *each.change) == 0;
-    };
-    // No command reports what ends because this node removes itself after its handover.
-    const bool is_own = change.kind == Kind::kRemove && change.id == self_.id;
-    for (const OrderId& id : OpenOrders(is_superseded)) {
-      EndOrder(id, orderer, "a later order replaces it: " + Describe(history_->newest(), change),
-               is_own ? End::kFailed : End::kWithdrawn);
-    }
-  }
-  return {};
 }
 
 Status Membership::Order(MonotonicTime now, SettingsOrder order) {
@@ -173,7 +99,7 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
     }
   }
   if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
-  const auto plan = PlanOnly(changes);
+  const auto plan = orders_.PlanOnly(changes);
   if (!plan) return std::unexpected(plan.error());
   // It may know later steps of the partitions, which this layout would take back.
   for (const ring::Member& member : plan->layout.members()) {
@@ -189,40 +115,12 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
     note.changes.push_back(Describe(history_->newest(), change) + ", without a vote");
   }
   if (Status added = history_->Add(plan->layout); !added) return added;
-  if (!orderer.by.empty()) AddNote(std::move(note));
+  orders_.NoteForced(std::move(note));
   voting_.Stop();
   context.counters.Add(Count::kLayoutsForced);
-  // What waited was meant for the cluster as it was.
-  const auto is_left = [&](const AcceptedOrder& each) {
-    return each.change && !IsCarriedOut(each);
-  };
-  for (const OrderId& id : OpenOrders(is_left)) {
-    EndOrder(id, orderer, "members were removed without a vote", End::kFailed);
-  }
-  orders_.clear();
-  waiting_.Revoke();
-  ReviewNotes();
   Changed();
   TellAll(context);
   return {};
-}
-
-Result<ring::Plan> Membership::PlanOf(std::span<const LayoutChange> changes) const {
-  const auto orders = With(changes);
-  if (!orders) return std::unexpected(orders.error());
-  return PlanOnly(*orders);
-}
-
-Result<ring::Plan> Membership::PlanOnly(std::span<const LayoutChange> changes) const {
-  const ring::Layout& newest = history_->newest();
-  auto members = MembersAfter(newest, changes);
-  if (!members) return std::unexpected(members.error());
-  if (Status ok = CheckNewRegions(*members); !ok) return std::unexpected(ok.error());
-  return ring::PlanLayout({.members = *std::move(members),
-                           .partition_bits = newest.partition_bits(),
-                           .n = options_.replicas,
-                           .previous = &newest,
-                           .successions = ring::SuccessionsOf(changes)});
 }
 
 LayoutStage Membership::StageWith(std::span<const LayoutChange> changes) const {
@@ -234,7 +132,7 @@ LayoutStage Membership::StageWith(std::span<const LayoutChange> changes) const {
 Status Membership::Stage(Context& context, std::span<const LayoutChange> changes) {
   if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   LayoutStage stage = StageWith(changes);
-  if (stage.size() > kOrdersMax) {
+  if (stage.size() > OrderKeeper::kOrdersMax) {
     return Fail(Code::kBusy, "too many changes are staged: commit or clear them first");
   }
   if (stage.told() > kStageToldMax) {
@@ -242,7 +140,7 @@ Status Membership::Stage(Context& context, std::span<const LayoutChange> changes
                 "too many changes have been staged and discarded to stage another: apply this "
                 "change at once, with --yes");
   }
-  if (auto plan = PlanOf(stage.changes()); !plan) return std::unexpected(plan.error());
+  if (auto plan = orders_.PlanOf(stage.changes()); !plan) return std::unexpected(plan.error());
   stage_ = std::move(stage);
   TellAll(context);
   return {};
@@ -255,22 +153,22 @@ Status Membership::Commit(Context& context, Digest plan, const Orderer& orderer)
     return Fail(Code::kConflict,
                 "nothing is staged, so nothing was changed: stage a change first, as 'eddyctl "
                 "cluster leave NODE' does");
-  const auto now = PlanOf(changes);
+  const auto now = orders_.PlanOf(changes);
   if (!now) return std::unexpected(now.error());
   if (now->layout.digest() != plan) {
     return Fail(Code::kConflict,
                 "nothing was changed: the staged changes or the cluster have changed since the "
                 "plan was shown; run 'eddyctl cluster plan' again");
   }
-  if (Status ordered = Accept(context, changes, orderer); !ordered) return ordered;
+  if (Status ordered = orders_.Accept(changes, orderer); !ordered) return ordered;
   ClearStage(context);
   return {};
 }
 
 void Membership::ClearStage(Context& context) {
   stage_.Clear();
-  DismissFailures();
-  PublishBook(context);
+  orders_.DismissFailures();
+  TellOfOrders(context);
   TellAll(context);
 }
 
@@ -282,7 +180,7 @@ void Membership::ReviewStage(Context& context) {
 void Membership::StageAsker(Context& context, const ring::Member& asker) {
   const ring::Layout& newest = history_->newest();
   LayoutStage stage = stage_;
-  if (stage.size() >= kOrdersMax || stage.told() >= kStageToldMax ||
+  if (stage.size() >= OrderKeeper::kOrdersMax || stage.told() >= kStageToldMax ||
       !stage.AddAsker(asker, newest.version())) {
     return;
   }
@@ -526,7 +424,8 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
     return order.member.id != member.id && Supersedes(change, order) &&
            context.connected.contains(order.member.id);
   };
-  if (const auto rival = std::ranges::find_if(orders_, is_rival); rival != orders_.end()) {
+  const std::vector<LayoutChange>& ordered = orders_.changes();
+  if (const auto rival = std::ranges::find_if(ordered, is_rival); rival != ordered.end()) {
     Remember(context.now.monotonic, request);
     return Refuse(context, from, request.op,
                   {Code::kConflict, fmt::format("another node has asked first ({}): stop one of "
@@ -535,7 +434,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
   }
   const Orderer itself{.by = fmt::format("{}{}{}", member.name, kAskedItself, self_.name),
                        .at = context.now.wall};
-  if (auto ok = Order({&change, 1}, itself); !ok) {
+  if (auto ok = orders_.Order({&change, 1}, itself); !ok) {
     Remember(context.now.monotonic, request);
     return Refuse(context, from, request.op, ok.error());
   }
@@ -557,13 +456,13 @@ wire::LayoutNews Membership::News(const Context& context, Detail detail) const {
           .stage = stage_.Encode(),
           .settings_next = settings.version() + 1,
           .settings = with_settings ? settings.Encode() : "",
-          .log = log_told_,
+          .log = orders_.encoded(),
           .settings_format = Settings::kFormat,
           .disk_format = options_.newest_format,
           .settings_stored = SettingsStoredBy(self_.id),
           .common_format = context.common_format,
           .holds_upgrade = context.holds_upgrade,
-          .waiting = waiting_.text()};
+          .waiting = orders_.waiting().text()};
 }
 
 uint64_t Membership::SettingsStoredBy(NodeId member) const {
@@ -582,13 +481,13 @@ void Membership::TellAll(Context& context, Detail detail) const {
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
-  waiting_.Hear(from, news.waiting);
+  orders_.HearWaiting(from, news.waiting);
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   if (LayoutHistory::IsProgressNote(news.history)) return;
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
       news.settings_next == settings_.now().version() + 1 &&
-      (news.log.empty() || news.log == log_told_)) {
+      (news.log.empty() || news.log == orders_.encoded())) {
     return;
   }
   const auto known = history_ ? history_->live() : std::span<const ring::Layout>();
@@ -625,7 +524,10 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   const auto learnt = history_->Join(*theirs);
   if (!learnt) return context.counters.Add(Count::kLayoutsRefused);
   former_.Observe(*history_);
-  DropReadmissions(version_before);
+  std::erase_if(askers_, [&](const auto& each) {
+    return former_.MayHaveLeftAfter(each.first, version_before);
+  });
+  orders_.DropReadmissions(version_before);
   if (newer) settings_.Learn(*std::move(newer));
   if (*learnt) Changed();
   JoinLog(context, news.log);
@@ -636,6 +538,11 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   if (stage_missing || settings_missing || (missing && *missing)) {
     Tell(context, from, settings_missing ? Detail::kWhole : Detail::kBrief);
   }
+}
+
+void Membership::JoinLog(Context& context, const std::string& encoded) {
+  if (!orders_.Join(encoded)) context.counters.Add(Count::kRefusedMalformed);
+  TellOfOrders(context);
 }
 
 void Membership::PeerUp(Context& context, NodeId peer) {
@@ -659,11 +566,11 @@ void Membership::Tick(Context& context) {
       Tell(context, *next);
     }
   }
-  ReviewOrders(context.now.wall);
+  orders_.Review(context.now.wall);
   ReviewStage(context);
   settings_.Review(now);
-  const bool wants = settings_.has_orders() || IsCancelling() || OffersSteps() ||
-                     ((!Permitted().empty() || OwesLayout()) && MayPropose());
+  const bool wants = settings_.has_orders() || orders_.reversal() != nullptr || OffersSteps() ||
+                     ((!orders_.Permitted().empty() || OwesLayout()) && MayPropose());
   voting_.Tick(context, decided(), wants, &random_);
 }
 

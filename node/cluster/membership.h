@@ -6,8 +6,7 @@
 //   no layout known ──┬─ the first seed, when every other seed asks it and so knows of no cluster
 //                     │  either: founds one of all who ask
 //                     └─ any other: asks whom it reaches, until a layout has it as a member
-//   a member ─────────── orders (of people, of those who ask to join) wait here until a layout that
-//                        does what they say is chosen, or shows that they make no sense
+//   a member ─────────── proposes the orders that wait here (node/cluster/order_keeper.h)
 //
 // A seed that is silent may know a cluster to which this node belonged before it lost its disk, so
 // only people can say that it is not waited for (docs/internals/decisions/membership.md).
@@ -16,9 +15,7 @@
 // rows that NextRow asks for. A value machine; part of the cluster (node/cluster/cluster.h).
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,18 +28,15 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "node/cluster/context.h"
-#include "node/cluster/layout_log.h"
 #include "node/cluster/layout_stage.h"
 #include "node/cluster/options.h"
-#include "node/cluster/order_book.h"
+#include "node/cluster/order_keeper.h"
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
-#include "node/cluster/waiting_changes.h"
 #include "ring/former_members.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
 #include "ring/member.h"
-#include "ring/planner.h"
 #include "storage/identity.h"
 #include "wire/peer_message.h"
 
@@ -50,7 +44,6 @@ namespace eddy::cluster {
 
 class Membership {
  public:
-  static constexpr size_t kOrdersMax = ring::kLayoutChangesMax;
   // What members that did not hear each other may have staged together.
   static constexpr size_t kStagedMax = 4 * ring::kLayoutChangesMax;
 
@@ -78,59 +71,26 @@ class Membership {
   // there is a cluster, or somebody else is to found it; the text says which.
   Status FoundNow(Context& context);
 
-  // Orders. kUnavailable: this node is no member; otherwise what MembersAfter says of them, taken
-  // together with those that wait already.
-  Status Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
-  // As Order, for an operator: the orders are carried out, or the log says why not.
-  Status Accept(Context& context, std::span<const ring::LayoutChange> changes,
-                const Orderer& orderer);
-  // Likewise for a change of n or regions that cannot begin yet. kBusy: too many wait.
-  Status Defer(Context& context, SettingsOrder order, std::string text);
-  const OrderBook& book() const { return book_; }
-  // Those that this node is to carry out.
-  std::vector<std::pair<OrderId, BucketOrder>> HeldBucketOrders() const;
-  enum class End : uint8_t { kWithdrawn, kFailed };
-  // `reason` completes "because". Requires an order of the book.
-  void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, End end);
-  // Call it before Tick. `is_present`: gossip says that some node reaches this member.
-  void TendOrders(Context& context, const std::function<bool(NodeId)>& is_present);
-  // Tells the peers if the book has changed.
-  void PublishBook(Context& context);
+  // Call TellOfOrders after anything that may have changed them.
+  OrderKeeper& orders() { return orders_; }
+  const OrderKeeper& orders() const { return orders_; }
+  void TellOfOrders(Context& context) {
+    if (orders_.TakeNews()) TellAll(context);
+  }
   // Makes the next layout without a vote: for a cluster whose majority is lost for ever. Requires
   // removals alone, of as many members as make the rest a majority of those that are left. If the
   // others are not lost, there may be two layouts of one version, and each side refuses the other.
   Status Force(Context& context, std::span<const ring::LayoutChange> changes,
                const Orderer& orderer = {});
-  // The layout that takes back the change of members in progress. kConflict says why there is none.
-  Result<ring::Layout> PlanCancel() const;
-  // Proposes that layout until it or another one is chosen.
-  Status Cancel(Context& context, const Orderer& orderer);
-  bool IsCancelling() const {
-    return reversal_ && reversal_->version() > history_->newest().version();
-  }
-  // Forgets an order that waits.
-  void Withdraw(const ring::LayoutChange& order) {
-    std::erase(orders_, order);
-    waiting_.Revoke();
-  }
-  // Withdraws the changes that wait at any member, also at one that is cut off now.
-  void WithdrawAll(Context& context, const Orderer& orderer);
   bool IsUndecided() const { return voting_.IsUndecided(decided()); }
-  void Permit(Context& context, const Permission& permission) {
-    if (waiting_.Permit(context.now.wall, permission)) TellAll(context);
-  }
-  const WaitingChanges& waiting() const { return waiting_; }
-  // The layout that only these would make.
-  Result<ring::Plan> PlanOnly(std::span<const ring::LayoutChange> changes) const;
-  // The layout that these, and those that wait already, would make.
-  Result<ring::Plan> PlanOf(std::span<const ring::LayoutChange> changes) const;
+
   // What is staged: see node/cluster/layout_stage.h. Staged changes are ordered by Commit, at the
-  // member that is asked, as one layout; `plan` is the digest of the layout that PlanOf gave for
-  // them.
+  // member that is asked, as one layout; `plan` is the digest of the layout that
+  // OrderKeeper::PlanOf gave for them.
   const LayoutStage& stage() const { return stage_; }
   // What would be, with these.
   LayoutStage StageWith(std::span<const ring::LayoutChange> changes) const;
-  // As Order; nothing is staged unless all can be done.
+  // Fails as OrderKeeper::Order; nothing is staged unless all can be done.
   Status Stage(Context& context, std::span<const ring::LayoutChange> changes);
   // kConflict: nothing is staged, or the plan would be another one now.
   Status Commit(Context& context, Digest plan, const Orderer& orderer = {});
@@ -141,18 +101,6 @@ class Membership {
   std::map<std::string, uint64_t> FreeBytesOfAskers() const;
   // This node's own, by which an automatic join waits if the new node's share cannot fit.
   void NoteDisk(const DiskUse& disk) { disk_ = disk; }
-  // Those that wait to be done.
-  const std::vector<ring::LayoutChange>& orders() const { return orders_; }
-  // Who has ordered what was done.
-  const LayoutLog& log() const { return log_; }
-  // They count the changes of the log and the book since this node started.
-  struct LogRevisions {
-    uint64_t newest = 0;
-    uint64_t stored = 0;
-  };
-  LogRevisions log_revisions() const { return log_revisions_; }
-  // Adds a note for the newest layout, and tells all peers. Requires IsMember.
-  void Announce(Context& context, const Orderer& orderer, std::string change);
 
   // What is decided beside the layouts. Has a change of it made: kUnavailable at no member,
   // and what SettingsBook::Order says.
@@ -164,8 +112,7 @@ class Membership {
   Status MayMoveData() const;
   // Whether such an order is in progress and can be taken back.
   bool MayCancelMove() const;
-  // The settings say that buckets have other numbers of replicas from the next layout on.
-  bool OwesLayout() const;
+  bool OwesLayout() const { return history_ && settings_.OwesLayout(*history_); }
 
   // Whether a change of members that removes none can begin now. Requires a history.
   bool MayChangeMembers() const;
@@ -199,10 +146,6 @@ class Membership {
   // LayoutStage::told() of what is staged here.
   static constexpr size_t kStageToldMax = 1024;
 
-  // The orders that wait, and these.
-  Result<std::vector<ring::LayoutChange>> With(std::span<const ring::LayoutChange> changes) const;
-  // Whether the next layout may have the regions of these members.
-  Status CheckNewRegions(std::span<const ring::Member> members) const;
   void LookForCluster(Context& context);
   // The other seeds that do not ask to join, and so may know a cluster.
   std::vector<std::string_view> SilentSeeds(MonotonicTime now) const;
@@ -211,39 +154,13 @@ class Membership {
   void AskToJoin(Context& context);
   void Remember(MonotonicTime now, const wire::JoinRequest& request);
   void Refuse(Context& context, NodeId to, uint64_t op, Error error);
-  void ReviewOrders(WallTime now);
-  std::span<const ring::LayoutChange> Permitted() const {
-    return waiting_.Permitted(orders_, history_->newest().version());
-  }
-  void WithdrawUntil(WallTime until);
-  // Joins the book of a peer, and obeys the withdrawals that only one of the two logs has.
-  void JoinOrders(const LogAndOrders& theirs);
-  Status CheckRoomInBook(size_t bytes) const;
-  void EnterInBook(AcceptedOrder order);
-  std::vector<OrderId> OpenOrders(const std::function<bool(const AcceptedOrder&)>& is_wanted) const;
-  bool IsCarriedOut(const AcceptedOrder& order) const;
-  void Adopt(OrderId id, const AcceptedOrder& order);
-  void ReleaseOrders(const std::function<bool(OrderId)>& is_released);
-  void ReleaseEndedOrders();
-  // Whether a change that was ordered at this version may admit a node that has left since.
-  bool MayReadmit(const ring::LayoutChange& change, uint64_t version) const {
-    return change.admits() && former_.MayHaveLeftAfter(change.member.id, version);
-  }
-  // Drops such orders and requests to join, after this node has learnt layouts beyond `version`.
-  void DropReadmissions(uint64_t version);
-  void ReviewReversals(WallTime now);
-  void DismissFailures();
-  void EncodeLog();
-  // Notes who has ordered what the newest layout has, and forgets what is not to be any more.
-  void ReviewNotes();
-  void AddNote(LayoutNote note);
   void JoinLog(Context& context, const std::string& encoded);
   void ReviewStage(Context& context);
   void StageAsker(Context& context, const ring::Member& asker);
   // What another member has staged. True: it lacks something that is staged here.
   bool JoinStage(Context& context, const std::string& encoded);
   bool MayPropose() const;
-  bool DataMoves() const;
+  bool DataMoves() const { return settings_.DataMoves(*history_); }
   Decided decided() const;
   void OnVote(Context& context, NodeId voter, const wire::LayoutVote& vote);
   // What is to be decided next, as far as this node has a say: settings first, for nothing has to
@@ -300,30 +217,11 @@ class Membership {
   std::string missing_;
   std::optional<unsigned> other_partition_bits_;
 
-  std::vector<ring::LayoutChange> orders_;
-  // Of those that are to be noted when they are done, who wants them.
-  struct OrderNote {
-    ring::LayoutChange change;
-    std::string text;
-    Orderer orderer;
-  };
-  std::vector<OrderNote> order_notes_;
-  WaitingChanges waiting_;
-  std::optional<ring::Layout> reversal_;  // of the last Cancel
-  Orderer canceller_;
-  LayoutLog log_;
-  OrderBook book_;
-  // The open orders of the book on which this node acts, each with its part of orders_.
-  std::map<OrderId, std::optional<ring::LayoutChange>> held_;
-  bool book_changed_ = false;
-  std::optional<MonotonicTime> majority_since_;
-  std::string log_told_;  // log_ and book_, encoded
-  LogRevisions log_revisions_;
-  std::optional<uint64_t> log_writing_;  // the revision
   LayoutStage stage_;
   uint64_t stage_reviewed_ = 0;  // at which changes_
   Voting voting_;
   SettingsBook settings_;
+  OrderKeeper orders_;
   std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
 
   struct OfferedSteps {

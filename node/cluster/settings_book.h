@@ -28,6 +28,13 @@ class SettingsBook {
   static constexpr Duration kOrderMax = std::chrono::seconds(10);
 
   const Settings& now() const { return now_; }
+  // The settings give buckets other replicas from the next layout on.
+  bool OwesLayout(const ring::LayoutHistory& layouts) const {
+    return now_.replicas_since() > layouts.newest().version();
+  }
+  bool DataMoves(const ring::LayoutHistory& layouts) const {
+    return layouts.live().size() > 1 || OwesLayout(layouts);
+  }
   // What the row said; the layouts that were known with them are joined into `*layouts`. Requires a
   // row that NextRow gave; empty: none.
   void Restore(std::string_view row, std::optional<ring::LayoutHistory>* layouts);

@@ -74,7 +74,7 @@ void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* c
     auto move = PrepareDeferredMove(*cluster, node.buckets(), waiting);
     if (!move) {
       cluster->EndOrder(id, {.by = order.by, .at = now.wall}, move.error().text,
-                        cluster::Membership::End::kFailed);
+                        cluster::OrderEnd::kFailed);
       continue;
     }
     const bool cancels = move->order.cancels_move() && judge.HasMajority();

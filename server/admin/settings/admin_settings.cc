@@ -520,7 +520,7 @@ Status PlaceOrder(const ProcessSubject& process, SettingsOrder order, const Sett
   if (Status ok = cluster.Defer(process.now, order, DescribeMove(order)); !ok) return ok;
   for (const cluster::OrderId& id : ended) {
     cluster.EndOrder(id, {.by = order.by, .at = order.at}, "a later order replaces it",
-                     cluster::Membership::End::kWithdrawn);
+                     cluster::OrderEnd::kWithdrawn);
   }
   return {};
 }
