@@ -19,10 +19,6 @@ void TombstoneWitness::AnswerQuiet(OpContext& context, PeerIndex to,
                                    const wire::QuietRequest& request) {
   wire::QuietReply reply{.op = request.op, .removal_round = rounds_.marks().confirmed};
   if (IsSettled() && node_.topology.newest().version() == request.version) {
-    const Handover& handover = background_.handover();
-    // Version 0.5 asks about all partitions together.
-    reply.quiet = context.hints.empty() && handover.done();
-    reply.epoch = context.hints.noted() + handover.noted() + node_.topology.epoch();
     for (const uint32_t partition : request.partitions) {
       reply.epochs.push_back(QuietEpoch(context.hints, partition));
     }

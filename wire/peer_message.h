@@ -404,9 +404,9 @@ struct QuietRequest {
   bool fence = false;
   // Keys with Paxos rounds up to this number are about to be removed (node/quorum/actor_lease.h).
   uint64_t round_floor = 0;
-  // Those whose epochs are wanted. Version 0.5 ignores this and the rest.
+  // Those whose epochs are wanted.
   std::vector<uint32_t> partitions = {};
-  // With `fence`: the number of its round (node/tombstones/removal_rounds.h); 0: it has none.
+  // With `fence`: the number of its round (node/tombstones/removal_rounds.h).
   uint64_t removal_round = 0;
   bool urgent = false;  // with `fence`: the sender has more to remove
 
@@ -415,9 +415,8 @@ struct QuietRequest {
 
 struct QuietReply {
   uint64_t op = 0;
-  bool quiet = false;
-  uint64_t epoch = 0;  // another one if it was not quiet meanwhile
-  // Likewise for each partition of the request; 0: not quiet. Empty: the above holds for all.
+  // For each partition of the request a number that changes whenever it was not quiet; 0: it is not
+  // quiet. Empty: the sender uses other layouts.
   std::vector<uint64_t> epochs = {};
   uint64_t removal_round = 0;  // the last that the sender has confirmed
 

@@ -231,7 +231,6 @@ void Handover::Follow(const std::vector<ReplicaCount>& counts) {
 }
 
 void Handover::NoteForeign(uint32_t partition) {
-  ++notes_;
   ++notes_in_[partition];
   held_up_.erase(partition);
   todo_.insert(partition);

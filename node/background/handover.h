@@ -108,8 +108,7 @@ class Handover final : public Activity {
   std::optional<storage::StoreVerb> NextScan(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult result);
 
-  // How often something came that is not ours, in all and in one partition.
-  uint64_t noted() const { return notes_; }
+  // How often something came that is not ours, in one partition.
   uint64_t NotedIn(uint32_t partition) const {
     const auto found = notes_in_.find(partition);
     return found == notes_in_.end() ? 0 : found->second;
@@ -183,7 +182,6 @@ class Handover final : public Activity {
   std::vector<PeerIndex> asked_;  // of them, still to answer
   size_t in_flight_ = 0;
   MonotonicTime not_before_;
-  uint64_t notes_ = 0;
   std::map<uint32_t, uint64_t> notes_in_;  // by partition
 };
 

@@ -47,8 +47,7 @@ class HintBook {
     for (uint32_t partition = 0; partition < noted_in_.size(); ++partition)
       NoteIn(owner, partition);
   }
-  // How often anybody was noted, in all and in one partition.
-  uint64_t noted() const { return noted_; }
+  // How often anybody was noted in one partition.
   uint64_t NotedIn(uint32_t partition) const { return noted_in_[partition]; }
   // A pass that began when so many were noted has delivered every row that it found: there is none,
   // unless some came since.
@@ -64,14 +63,12 @@ class HintBook {
     Notes& notes = notes_[owner];
     ++notes.noted;
     notes.partitions.insert(partition);
-    ++noted_;
     ++noted_in_[partition];
   }
 
   unsigned partition_bits_;
   std::vector<uint64_t> noted_in_;  // by partition
   std::map<NodeId, Notes> notes_;
-  uint64_t noted_ = 0;
 };
 
 }  // namespace eddy::node

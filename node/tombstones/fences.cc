@@ -57,16 +57,10 @@ void Fences::Pass(OpContext& context, const Topology& topology, RemovalRounds* r
   bool is_urgent = false;
   for (auto& [asker, fence] : fences_) {
     if (!fence.request || fence.told) continue;
-    if (fence.request->removal_round != 0 && rounds->AwaitsAnswerOf(asker)) continue;
+    if (rounds->AwaitsAnswerOf(asker)) continue;
     if (!rounds->Confirm(fence.request->removal_round) || !fence.under_way.empty()) continue;
-    if (fence.request->removal_round != 0) {
-      askers.push_back(asker);
-      is_urgent |= fence.request->urgent;
-      continue;
-    }
-    // Some member may run version 0.5, which reads one fence in each message.
-    fence.told = true;
-    TellAll(context, topology, {.op = fence.id, .asker = context.peers.IdOf(asker)});
+    askers.push_back(asker);
+    is_urgent |= fence.request->urgent;
   }
   const MonotonicTime now = context.now.monotonic;
   if (askers.empty()) return;

@@ -416,10 +416,7 @@ void Reaper::OnQuietReply(PeerIndex from, const wire::QuietReply& reply) {
   if (reply.op != round_ || (step_ != Step::kAsking && step_ != Step::kFencing)) return;
   if (awaited_.erase(from) == 0) return;
   std::vector<uint64_t> epochs = reply.epochs;
-  // Version 0.5 answers for all partitions together.
-  if (epochs.size() != partitions_.size()) {
-    epochs.assign(partitions_.size(), reply.quiet ? reply.epoch + 1 : 0);
-  }
+  epochs.resize(partitions_.size());
   const std::vector<uint64_t>& before = epochs_.try_emplace(from, epochs).first->second;
   for (size_t i = 0; i < epochs.size(); ++i) {
     if (epochs[i] == 0 || epochs[i] != before[i]) refused_.insert(partitions_[i]);

@@ -120,7 +120,7 @@ void Trace::Mix(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::QuietRequest>) {
           hash_ = Chain<4>(hash_, {kind, body.op, body.version, body.fence});
         } else if constexpr (std::is_same_v<Body, wire::QuietReply>) {
-          hash_ = Chain<4>(hash_, {kind, body.op, body.quiet, body.epoch});
+          hash_ = Chain<3>(hash_, {kind, body.op, body.epochs.size()});
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
@@ -281,7 +281,10 @@ std::string Describe(const wire::PeerMessage& message) {
           return fmt::format("{} {} by layout {}", body.fence ? "fence" : "are you quiet?", body.op,
                              body.version);
         } else if constexpr (std::is_same_v<Body, wire::QuietReply>) {
-          return fmt::format("{} {}", body.quiet ? "quiet" : "not quiet", body.op);
+          return fmt::format(
+              "quiet {} in {} of {} partitions", body.op,
+              std::ranges::count_if(body.epochs, [](uint64_t each) { return each != 0; }),
+              body.epochs.size());
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           return fmt::format("fence {} of n{} passed, and {} more", body.op, body.asker.low - 1,
                              body.more.size());

@@ -346,8 +346,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           .removal_round = op % 5,
                           .urgent = op % 3 == 0};
     case 20:
-      return QuietReply{op, random->Chance(1, 2), MakeNumber(random),
-                        std::vector<uint64_t>(op % 3, op), op % 5};
+      return QuietReply{op, std::vector<uint64_t>(op % 3, MakeNumber(random)), op % 5};
     case 21:
       return FencePassed{op, random->NextId<NodeId>(),
                          std::vector<FencePassed::Fence>(op % 3, {op, NodeId{1, op}})};

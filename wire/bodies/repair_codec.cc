@@ -77,7 +77,7 @@ Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& re
   std::string bytes;
   for (const uint64_t epoch : reply.epochs) AppendVarint(&bytes, epoch);
   const auto epochs = ToBytes(builder, bytes);
-  return flat::CreateQuietReply(*builder, reply.quiet, reply.epoch, epochs, reply.removal_round);
+  return flat::CreateQuietReply(*builder, epochs, reply.removal_round);
 }
 
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed) {
@@ -254,10 +254,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::QuietRequest& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat) {
-  QuietReply reply{.op = op,
-                   .quiet = flat.quiet(),
-                   .epoch = flat.epoch(),
-                   .removal_round = flat.removal_round()};
+  QuietReply reply{.op = op, .removal_round = flat.removal_round()};
   for (ByteReader reader(FromBytes(flat.epochs())); !reader.AtEnd();) {
     reply.epochs.push_back(reader.Varint());
     if (!reader.ok() || reply.epochs.size() > UINT16_MAX) return Malformed("list of epochs");

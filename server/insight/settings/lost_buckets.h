@@ -5,8 +5,8 @@
 //   lost_buckets   {"layout":7,"buckets":{"":"eu","carts":"","locks":"","patients":"eu"},
 //                   "partitions":{"locks":{"of":256,"lost":[3,17],"refuses":true}}}
 //
-// Version 0.3 reads only "buckets", which has the region of each. Version 0.4 ignores "outdated",
-// which lists those of the lost partitions that still have a replica.
+// "buckets" has the lost region of each, if any. Beside "lost", "outdated" lists those of the
+// lost partitions that still have a replica.
 #pragma once
 
 #include <cstdint>

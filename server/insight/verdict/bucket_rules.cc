@@ -15,7 +15,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// The eddyctl of version 0.3 knows only lost regions, and would otherwise say SAFE.
+// A node of version 0.6 reports this in place of a region.
 constexpr const char* kRegionOfLostPartitions = "(none: eddyctl 0.4 shows the lost partitions)";
 
 Json ReplicaGroupJson(const ReplicaGroup& group) {
@@ -145,7 +145,6 @@ Json ToJson(const BucketClass& buckets) {
   if (!buckets.leader.empty()) json["leader"] = buckets.leader;
   if (buckets.loss.empty()) return json;
   json["lost_partitions"] = LostPartitionsJson(buckets.loss);
-  if (buckets.loss.region.empty()) json["lost_with"] = kRegionOfLostPartitions;
   return json;
 }
 

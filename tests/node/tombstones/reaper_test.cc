@@ -120,6 +120,9 @@ class ReaperTest : public ::testing::Test {
   std::vector<wire::QuietRequest> Asked(uint64_t peer) {
     return bench_.Sent<wire::QuietRequest>(Bench::Peer(peer));
   }
+  static wire::QuietReply QuietSince(const wire::QuietRequest& asked, uint64_t epoch) {
+    return {.op = asked.op, .epochs = std::vector(asked.partitions.size(), epoch)};
+  }
   // All say that they are quiet, since then.
   void Answer(bool fence, uint64_t epoch_of_3 = 9) {
     for (const uint64_t peer : {2, 3}) {
@@ -127,9 +130,7 @@ class ReaperTest : public ::testing::Test {
       ASSERT_THAT(asked, SizeIs(1)) << peer;
       EXPECT_EQ(asked[0].fence, fence);
       if (fence) PassFence(peer, asked[0].op);
-      bench_.Receive(
-          Bench::Peer(peer),
-          wire::QuietReply{.op = asked[0].op, .quiet = true, .epoch = peer == 3 ? epoch_of_3 : 4});
+      bench_.Receive(Bench::Peer(peer), QuietSince(asked[0], peer == 3 ? epoch_of_3 : 4));
     }
     Step();
   }
@@ -191,10 +192,12 @@ class ReaperTest : public ::testing::Test {
   }
   // What the node answers who asks whether it is quiet.
   bool SaysQuiet(uint64_t version = 1) {
-    bench_.Receive(Bench::Peer(3), wire::QuietRequest{.op = ++asked_, .version = version});
+    bench_.Receive(
+        Bench::Peer(3),
+        wire::QuietRequest{.op = ++asked_, .version = version, .partitions = {PartitionOf(key_)}});
     const auto replies = bench_.Sent<wire::QuietReply>(Bench::Peer(3));
     EXPECT_THAT(replies, SizeIs(1));
-    return !replies.empty() && replies[0].quiet;
+    return !replies.empty() && !replies[0].epochs.empty() && replies[0].epochs[0] != 0;
   }
 
   const std::string key_ = KeyLedHere("k");
@@ -331,7 +334,7 @@ TEST_F(ReaperTest, WhoKeepsSomethingForOthersHoldsItBack) {
   Level();
   const auto asked = Asked(3);
   ASSERT_THAT(asked, SizeIs(1));
-  bench_.Receive(Bench::Peer(3), wire::QuietReply{.op = asked[0].op, .quiet = false});
+  bench_.Receive(Bench::Peer(3), wire::QuietReply{.op = asked[0].op});
   Asked(2);
   bench_.Advance(std::chrono::milliseconds(5));
   EXPECT_THAT(Asked(2), IsEmpty()) << "no fence";
@@ -387,9 +390,7 @@ TEST_F(ReaperTest, AFenceThatOneHasNotPassedHoldsItBack) {
     const auto asked = Asked(peer);
     ASSERT_THAT(asked, SizeIs(1));
     if (peer == 2) PassFence(peer, asked[0].op);
-    bench_.Receive(
-        Bench::Peer(peer),
-        wire::QuietReply{.op = asked[0].op, .quiet = true, .epoch = peer == 3 ? 9ul : 4ul});
+    bench_.Receive(Bench::Peer(peer), QuietSince(asked[0], peer == 3 ? 9 : 4));
   }
   bench_.Advance(std::chrono::milliseconds(5));
   ExpectKept();
@@ -460,9 +461,7 @@ TEST_F(ReaperTest, AMemberThatGoesMeanwhileHoldsItBack) {
   bench_.PeerUp(Bench::Peer(3));
   for (const uint64_t peer : {2, 3}) {
     PassFence(peer, asked[0].op);
-    bench_.Receive(
-        Bench::Peer(peer),
-        wire::QuietReply{.op = asked[0].op, .quiet = true, .epoch = peer == 3 ? 9ul : 4ul});
+    bench_.Receive(Bench::Peer(peer), QuietSince(asked[0], peer == 3 ? 9 : 4));
   }
   ExpectKept();
 }
@@ -585,7 +584,8 @@ TEST_F(ReaperTest, PassesAFenceWhenWhatWasUnderWayHasEnded) {
   bench_.Submit(PutOf("other", "v"));
   const auto writes = bench_.Sent<wire::WriteRequest>(Bench::Peer(2));
   ASSERT_THAT(writes, SizeIs(1));
-  bench_.Receive(Bench::Peer(3), wire::QuietRequest{.op = 77, .version = 1, .fence = true});
+  bench_.Receive(Bench::Peer(3),
+                 wire::QuietRequest{.op = 77, .version = 1, .fence = true, .partitions = {0}});
   bench_.Advance(std::chrono::milliseconds(5));
   EXPECT_THAT(bench_.Sent<wire::FencePassed>(Bench::Peer(2)), IsEmpty());
 
@@ -606,7 +606,7 @@ TEST_F(ReaperTest, PassesAFenceWhenWhatWasUnderWayHasEnded) {
   bench_.Advance(std::chrono::milliseconds(5));
   const auto replies = bench_.Sent<wire::QuietReply>(Bench::Peer(3));
   ASSERT_THAT(replies, SizeIs(1));
-  EXPECT_TRUE(replies[0].quiet);
+  EXPECT_THAT(replies[0].epochs, testing::ElementsAre(testing::Gt(0U)));
 }
 
 TEST_F(ReaperTest, AskersShareOneMessageOnceTheirRoundIsOnDisk) {

@@ -411,9 +411,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   }
   if (setting_.bug == PlantedBug::kReapUnasked) {
     if (auto* reply = std::get_if<wire::QuietReply>(message)) {
-      reply->quiet = true;
-      reply->epoch = 1;
-      reply->epochs.clear();
+      reply->epochs.assign(ring::PartitionCount(setting_.plan->partition_bits), 1);
     }
   }
   if (setting_.bug == PlantedBug::kNoSync && std::holds_alternative<wire::TreeRequest>(*message)) {

@@ -112,8 +112,6 @@ function figuresOf(node, replicas) {
   const share = isOnRing ? (100 * (replicas.get(node.name) ?? 0)) / ring.owners.length : null;
   const zone = placeOf(seen.status, node);
   if (node.error) return {name: node.name, zone, share, state: 0};
-  // That answers no other node.
-  if (node.software === 'an older version') return {name: node.name, zone, share, state: 2};
   return {
     name: node.name, zone, share, state: stateOf(node) === 'well' ? 2 : 1, rate: perSecond(10, kOperations, [node.name]),
     reads: quantileOf('get'), writes: quantileOf('put'), data: node.data_bytes,
