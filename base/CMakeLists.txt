@@ -1,6 +1,6 @@
 eddy_library(eddy_base
   SOURCES text/base64.cc bytes.cc check.cc text/figures.cc text/glob.cc hash.cc histogram.cc hybrid_clock.cc ids.cc limits.cc
-          text/nearest.cc text/text_decoder.cc numbered_value.cc ordered_bucket.cc random.cc
+          text/encodings.cc text/nearest.cc text/text_decoder.cc numbered_value.cc ordered_bucket.cc random.cc
     text/parsed_command.cc text/size_text.cc status.cc stream_hash.cc text/table.cc text/text.cc text/words.cc text/json_limits.cc
           rows/row_key.cc
   LINKS eddy_xxhash fmt::fmt)

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/rows/row_key.h"
+#include "base/text/encodings.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "tools/migrate/riak_answer.h"
@@ -49,7 +50,7 @@ Result<std::unique_ptr<RiakSource>> RiakSource::Open(std::string_view url, Sourc
   std::unique_ptr<RiakSource> source(new RiakSource(parts->address, std::move(options)));
   std::string bucket = parts->path;
   if (const size_t slash = bucket.find('/'); slash != std::string::npos) {
-    source->prefix_ = "/types/" + Escaped(bucket.substr(0, slash));
+    source->prefix_ = "/types/" + EncodePercent(bucket.substr(0, slash));
     bucket.erase(0, slash + 1);
   }
   const auto add = [&source](std::string name) {
@@ -96,8 +97,8 @@ Status RiakSource::Check(const std::function<void(uint64_t done)>& checked) {
   Status failed;
   for (Bucket& bucket : buckets_) {
     const Status listed =
-        List(fmt::format("{}/buckets/{}/keys?keys=stream", prefix_, Escaped(bucket.name)), "keys",
-             [&](const std::string& name) {
+        List(fmt::format("{}/buckets/{}/keys?keys=stream", prefix_, EncodePercent(bucket.name)),
+             "keys", [&](const std::string& name) {
                ++bucket.unasked;
                checked(++total);
                return names_.Add(name);
@@ -133,8 +134,8 @@ Status RiakSource::AskForMore() {
 
 Status RiakSource::Ask(const Asked& asked, std::string_view options) const {
   return asked.client->Send(
-      fmt::format("{}/buckets/{}/keys/{}?{}{}", prefix_, Escaped(asked.bucket), Escaped(asked.key),
-                  kRiakReadOptions, options),
+      fmt::format("{}/buckets/{}/keys/{}?{}{}", prefix_, EncodePercent(asked.bucket),
+                  EncodePercent(asked.key), kRiakReadOptions, options),
       "multipart/mixed, */*;q=0.5");
 }
 
@@ -156,9 +157,9 @@ Result<HttpAnswer> RiakSource::TakeObject(const Asked& asked) const {
 Result<std::vector<Entry::Value>> RiakSource::ReadDataType(const Asked& asked) {
   // The default bucket type has only the counters of Riak 1.4.
   const bool is_old_counter = prefix_.empty() || prefix_ == "/types/default";
-  const std::string path =
-      fmt::format("{}/buckets/{}/{}/{}?{}", is_old_counter ? "" : prefix_, Escaped(asked.bucket),
-                  is_old_counter ? "counters" : "datatypes", Escaped(asked.key), kRiakReadOptions);
+  const std::string path = fmt::format(
+      "{}/buckets/{}/{}/{}?{}", is_old_counter ? "" : prefix_, EncodePercent(asked.bucket),
+      is_old_counter ? "counters" : "datatypes", EncodePercent(asked.key), kRiakReadOptions);
   if (Status sent = asked.client->Send(path, "*/*"); !sent) return std::unexpected(sent.error());
   const auto answer = asked.client->Take();
   if (!answer) return std::unexpected(answer.error());

@@ -11,11 +11,6 @@ namespace {
 
 constexpr std::string_view kSchemeEnd = "://";
 
-bool IsPlain(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '.' || c == '_' || c == '~';
-}
-
 }  // namespace
 
 std::string_view SchemeOf(std::string_view text) {
@@ -34,18 +29,6 @@ std::string WithoutPassword(std::string_view word) {
   if (at == std::string_view::npos || colon > at) return std::string(word);
   const size_t kept = word.substr(colon).starts_with(kSchemeEnd) ? kSchemeEnd.size() : 1;
   return fmt::format("{}{}{}", word.substr(0, colon + kept), kHidden, word.substr(at));
-}
-
-std::string Escaped(std::string_view bytes) {
-  std::string text;
-  for (const char c : bytes) {
-    if (IsPlain(c)) {
-      text += c;
-    } else {
-      text += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
-  return text;
 }
 
 std::optional<std::string> Unescaped(std::string_view text) {

@@ -30,9 +30,7 @@ std::string WithoutPassword(std::string_view word);
 // "SCHEME"; empty: the text is no URL.
 std::string_view SchemeOf(std::string_view text);
 
-// As a part of a path: all but letters, digits and "-._~" stand as %XX.
-std::string Escaped(std::string_view bytes);
-// nullopt: a '%' without two hexadecimal digits.
+// The inverse of EncodePercent. nullopt: a '%' without two hexadecimal digits.
 std::optional<std::string> Unescaped(std::string_view text);
 
 }  // namespace eddy::tools

@@ -1,12 +1,12 @@
 #include "server/api/dynamodb/authenticator.h"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <ctime>
 #include <utility>
 #include <vector>
 
+#include "base/text/encodings.h"
 #include "server/api/dynamodb/caller_identity.h"
 #include "server/auth/acl/hashed/signature_v4.h"
 
@@ -87,11 +87,7 @@ std::string CanonicalPath(std::string_view path) {
     if (segment == ".." && !canonical.empty()) canonical.resize(canonical.rfind('/'));
     if (segment.empty() || segment == "." || segment == "..") continue;
     canonical += '/';
-    for (const char c : segment) {
-      const auto byte = static_cast<unsigned char>(c);
-      const bool is_plain = std::isalnum(byte) != 0 || std::string_view("-._~").contains(c);
-      canonical += is_plain ? std::string(1, c) : fmt::format("%{:02X}", unsigned{byte});
-    }
+    canonical += EncodePercent(segment);
   }
   return canonical.empty() || path.ends_with('/') ? canonical + "/" : canonical;
 }

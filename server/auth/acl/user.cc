@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include "base/text/encodings.h"
 #include "base/text/nearest.h"
 #include "base/text/text.h"
 
@@ -43,11 +44,7 @@ bool NeedsDisguise(std::string_view rule) {
                                    IsEmptyCategory(rule.substr(2)));
 }
 
-std::string Disguise(std::string_view rule) {
-  std::string word(kDisguised);
-  for (const char c : rule) word += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return word;
-}
+std::string Disguise(std::string_view rule) { return std::string(kDisguised) + EncodeHex(rule); }
 
 std::string Undisguise(std::string_view word) {
   if (!word.starts_with(kDisguised) || word.size() % 2 != 0) return std::string(word);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "base/text/encodings.h"
 #include "tools/migrate/redis_source.h"
 
 namespace eddy::tools {
@@ -66,7 +67,7 @@ TEST(Url, NoErrorShowsAPassword) {
 }
 
 RC_GTEST_PROP(Url, GivesBackWhatWasEscaped, (const std::string& bytes)) {
-  RC_ASSERT(Unescaped(Escaped(bytes)) == bytes);
+  RC_ASSERT(Unescaped(EncodePercent(bytes)) == bytes);
 }
 
 }  // namespace

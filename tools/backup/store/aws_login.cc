@@ -9,11 +9,11 @@
 #include <nlohmann/json.hpp>
 #include <pugixml.hpp>
 
+#include "base/text/encodings.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/store/s3_client.h"
 #include "tools/backup/typed_time.h"
 #include "tools/json_input.h"
-#include "tools/migrate/url.h"
 #include "tools/run_program.h"
 
 namespace eddy::tools {
@@ -64,14 +64,16 @@ Result<AwsCredentials> AssumeAwsRole(S3Config config, const AwsLogin::Role& role
                                      const std::function<bool()>& cancelled) {
   const std::string action = role.token_file.empty() ? "AssumeRole" : "AssumeRoleWithWebIdentity";
   std::string form = fmt::format(
-      "Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, Escaped(role.arn),
-      role.session_name.empty() ? "eddyctl-backup" : Escaped(role.session_name));
-  if (!role.duration_seconds.empty()) form += "&DurationSeconds=" + Escaped(role.duration_seconds);
-  if (!role.external_id.empty()) form += "&ExternalId=" + Escaped(role.external_id);
+      "Action={}&Version=2011-06-15&RoleArn={}&RoleSessionName={}", action, EncodePercent(role.arn),
+      role.session_name.empty() ? "eddyctl-backup" : EncodePercent(role.session_name));
+  if (!role.duration_seconds.empty())
+    form += "&DurationSeconds=" + EncodePercent(role.duration_seconds);
+  if (!role.external_id.empty()) form += "&ExternalId=" + EncodePercent(role.external_id);
   if (!role.token_file.empty()) {
     const auto token = ReadWholeFile(role.token_file, kAwsLoginBytesMax);
     if (!token) return Fail(Code::kIo, "cannot read the web identity token: " + token.error().text);
-    form += "&WebIdentityToken=" + Escaped(token->substr(0, token->find_last_not_of(" \r\n") + 1));
+    form += "&WebIdentityToken=" +
+            EncodePercent(token->substr(0, token->find_last_not_of(" \r\n") + 1));
     source = AwsCredentials();
   }
   if (config.sts_url.empty()) {

@@ -5,12 +5,12 @@
 #include <charconv>
 #include <memory>
 
-#include <fmt/format.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
 #include "base/check.h"
+#include "base/text/encodings.h"
 
 namespace eddy::tools {
 
@@ -31,12 +31,6 @@ const unsigned char* CryptoInput(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 unsigned char* CryptoOutput(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
-
-std::string HexDigitsOf(std::string_view bytes) {
-  std::string hex;
-  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return hex;
-}
 
 std::string SecureRandomBytes(size_t count) {
   std::string bytes(count, '\0');
@@ -76,10 +70,10 @@ std::string Sha256Hex(std::string_view bytes) {
   std::string digest(kSha256Bytes, '\0');
   CHECK(EVP_Digest(bytes.data(), bytes.size(), CryptoOutput(digest.data()), nullptr, EVP_sha256(),
                    nullptr) == 1);
-  return HexDigitsOf(digest);
+  return EncodeHex(digest);
 }
 
-std::string RandomHex(size_t bytes) { return HexDigitsOf(SecureRandomBytes(bytes)); }
+std::string RandomHex(size_t bytes) { return EncodeHex(SecureRandomBytes(bytes)); }
 
 std::string BackupKey::Generate() { return RandomHex(kBackupKeyBytes) + "\n"; }
 
@@ -107,7 +101,7 @@ std::string BackupKey::Derive(std::string_view purpose, std::string_view input) 
 }
 
 std::string BackupKey::NameTag(std::string_view name) const {
-  return HexDigitsOf(Derive("name", name).substr(0, 16));
+  return EncodeHex(Derive("name", name).substr(0, 16));
 }
 
 uint64_t EncryptedBytes(uint64_t plaintext_bytes) {

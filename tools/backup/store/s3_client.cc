@@ -14,9 +14,9 @@
 
 #include "base/check.h"
 #include "base/text/base64.h"
+#include "base/text/encodings.h"
 #include "tools/backup/store/connection_pool.h"
 #include "tools/backup/store/s3_signature.h"
-#include "tools/migrate/url.h"
 
 namespace eddy::tools {
 
@@ -60,10 +60,10 @@ constexpr auto kS3TemporaryErrors =
 // In the form that SignS3Request requires.
 std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
   std::string url = config.bucket_url + "/";
-  for (const char c : request.key) url += c == '/' ? "/" : Escaped({&c, 1});
+  for (const char c : request.key) url += c == '/' ? "/" : EncodePercent({&c, 1});
   char separator = '?';
   for (const auto& [name, value] : request.query) {
-    url += fmt::format("{}{}={}", std::exchange(separator, '&'), name, Escaped(value));
+    url += fmt::format("{}{}={}", std::exchange(separator, '&'), name, EncodePercent(value));
   }
   return url;
 }
@@ -368,7 +368,7 @@ Error S3Client::Explain(const S3Config& config, const S3Request& request, const 
   if (last.is_temporary()) return failed(Code::kUnavailable, "try again later");
   if (!last.bucket_region.empty() && last.bucket_region != config.region) {
     return failed(Code::kInvalidArgument,
-                  "set AWS_REGION=" + Escaped(last.bucket_region.substr(0, kS3ErrorTextMax)));
+                  "set AWS_REGION=" + EncodePercent(last.bucket_region.substr(0, kS3ErrorTextMax)));
   }
   if (error == "NoSuchBucket") {
     return failed(Code::kInvalidArgument, "create the bucket, or check its name and the endpoint");

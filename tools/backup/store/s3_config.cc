@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text/encodings.h"
 #include "base/text/text.h"
 #include "tools/migrate/url.h"
 
@@ -25,7 +26,7 @@ std::string FirstVariable(const EnvironmentLookup& environment,
 }
 
 bool IsUrlWord(std::string_view text) {
-  return !text.empty() && text.front() != '.' && Escaped(text) == text;
+  return !text.empty() && text.front() != '.' && EncodePercent(text) == text;
 }
 
 bool IsVisibleAscii(std::string_view text) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/encodings.h"
+
 namespace eddy::dynamodb::partiql {
 
 namespace {
@@ -59,11 +61,6 @@ Token FirstToken(std::string_view text) {
   }
   if (std::ranges::count(kLongSymbols, text.substr(0, 2)) > 0) return {kSymbol, text.substr(0, 2)};
   return {kSymbol, text.substr(0, std::max<size_t>(Utf8CharacterBytes(text), 1))};
-}
-
-size_t CountCharacters(std::string_view utf8) {
-  return static_cast<size_t>(
-      std::ranges::count_if(utf8, [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/text/encodings.h"
 #include "base/text/text.h"
 
 namespace eddy::dynamodb {
@@ -37,10 +38,6 @@ bool IsChoice(std::string_view choices, std::string_view text) {
     if (comma == std::string_view::npos) return false;
     choices.remove_prefix(comma + 2);
   }
-}
-
-int64_t CharactersOf(std::string_view utf8) {
-  return std::ranges::count_if(utf8, [](char c) { return (c & 0xC0) != 0x80; });
 }
 
 // As Java prints it. A large value is cut short, with its brackets closed.
@@ -151,7 +148,7 @@ class ShapeCheck {
       text = TableNameIn(text);
     }
     if (shape.kind != ShapeKind::kString && !HasOnlyNameCharacters(text)) Note(place, kNamePattern);
-    if (shape.max != INT64_MAX) CheckLength(place, CharactersOf(text));
+    if (shape.max != INT64_MAX) CheckLength(place, static_cast<int64_t>(CountCharacters(text)));
     if (!shape.choices.empty() && !IsChoice(shape.choices, text)) {
       Note(place, fmt::format("Member must satisfy enum value set: [{}]", shape.choices));
     }

@@ -10,6 +10,7 @@
 #include <openssl/evp.h>
 
 #include "base/check.h"
+#include "base/text/encodings.h"
 #include "server/api/redis/lua/lua_header.h"
 #include "server/api/redis/lua/lua_internals.h"
 #include "server/api/redis/lua/lua_replies.h"
@@ -258,11 +259,7 @@ std::string LuaSha1(std::string_view source) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   EVP_Digest(source.data(), source.size(), digest.data(), &size, EVP_sha1(), nullptr);
-  std::string digits;
-  for (const unsigned char byte : std::span(digest).first(size)) {
-    digits += fmt::format("{:02x}", byte);
-  }
-  return digits;
+  return EncodeHex(std::span(digest).first(size));
 }
 
 }  // namespace eddy::server

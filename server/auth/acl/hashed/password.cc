@@ -12,6 +12,7 @@
 #include <openssl/sha.h>
 
 #include "base/check.h"
+#include "base/text/encodings.h"
 
 namespace eddy::access {
 
@@ -27,12 +28,6 @@ constexpr uint64_t kScryptR = 8;
 constexpr uint64_t kScryptBytesMax = uint64_t{2} << 30;
 constexpr size_t kSaltBytes = 16;
 constexpr size_t kHashBytes = 32;
-
-std::string ToHex(const unsigned char* bytes, size_t size) {
-  std::string hex;
-  for (size_t i = 0; i < size; ++i) hex += fmt::format("{:02x}", bytes[i]);
-  return hex;
-}
 
 std::optional<Bytes> FromHex(std::string_view hex) {
   Bytes bytes(hex.size() / 2);
@@ -60,13 +55,13 @@ std::optional<Bytes> Scrypt(std::string_view chosen, const Bytes& salt, uint64_t
 std::string NewPassword() {
   std::array<unsigned char, kHashBytes> random;
   CHECK(RAND_bytes(random.data(), static_cast<int>(random.size())) == 1);
-  return ToHex(random.data(), random.size());
+  return EncodeHex(random);
 }
 
 std::string HashDrawn(std::string_view password) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash;
   SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), hash.data());
-  return ToHex(hash.data(), hash.size());
+  return EncodeHex(hash);
 }
 
 std::string HashChosen(std::string_view password) {
@@ -74,8 +69,7 @@ std::string HashChosen(std::string_view password) {
   CHECK(RAND_bytes(salt.data(), static_cast<int>(salt.size())) == 1);
   const auto hash = Scrypt(password, salt, kScryptN);
   CHECK(hash.has_value());
-  return fmt::format("{}{}${}${}", kScrypt, kScryptN, ToHex(salt.data(), salt.size()),
-                     ToHex(hash->data(), hash->size()));
+  return fmt::format("{}{}${}${}", kScrypt, kScryptN, EncodeHex(salt), EncodeHex(*hash));
 }
 
 bool IsSlow(std::string_view hash) { return hash.starts_with('$'); }

@@ -9,6 +9,7 @@
 #include <openssl/sha.h>
 
 #include "base/check.h"
+#include "base/text/encodings.h"
 
 namespace eddy::access {
 
@@ -41,16 +42,6 @@ SignatureDigest HmacOf(std::string_view key, std::string_view text) {
   return Sha256Of(padded(0x5c).append(inner.begin(), inner.end()));
 }
 
-std::string HexOfDigest(const SignatureDigest& digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string hex(2 * digest.size(), '0');
-  for (size_t i = 0; i < digest.size(); ++i) {
-    hex[2 * i] = kDigits[digest[i] >> 4];
-    hex[2 * i + 1] = kDigits[digest[i] & 15];
-  }
-  return hex;
-}
-
 }  // namespace
 
 std::string SignedRequest::HeaderNames() const {
@@ -78,7 +69,7 @@ std::string Sign(const SignedRequest& request, std::string_view signing_key) {
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, request.path, request.query, lines,
                   request.HeaderNames(), request.body_hash);
-  return HexOfDigest(
+  return EncodeHex(
       HmacOf(signing_key, fmt::format("{}\n{}\n{}\n{}", kSignatureAlgorithm, request.time,
                                       request.scope, HashOfBody(canonical))));
 }
@@ -87,6 +78,6 @@ bool SignaturesAreEqual(std::string_view left, std::string_view right) {
   return left.size() == right.size() && CRYPTO_memcmp(left.data(), right.data(), left.size()) == 0;
 }
 
-std::string HashOfBody(std::string_view body) { return HexOfDigest(Sha256Of(body)); }
+std::string HashOfBody(std::string_view body) { return EncodeHex(Sha256Of(body)); }
 
 }  // namespace eddy::access
