@@ -98,6 +98,19 @@ TEST(LayoutChange, ALeavingMemberStaysIfAllOthersAreLost) {
   EXPECT_EQ(MembersAfter(leaving, losses).value(), std::vector{MemberOf(3)});
 }
 
+// No majority is left that could give it a weight again.
+TEST(LayoutChange, ALeavingMemberStaysIfTheRestOfTheFirstRegionIsLost) {
+  std::vector members = {MemberOf(1), MemberOf(2), MemberOf(3), MemberOf(4)};
+  for (Member& member : members) member.region = member.id == IdOf(4) ? "us" : "eu";
+  const std::vector survivors = {members[2], members[3]};
+  members[2].leaving = true;
+  members[2].weight = 0;
+  const auto plan = PlanLayout({.members = members, .partition_bits = 3, .first_region = "eu"});
+  const std::vector<LayoutChange> losses = {{.kind = Kind::kRemove, .id = IdOf(1), .member = {}},
+                                            {.kind = Kind::kRemove, .id = IdOf(2), .member = {}}};
+  EXPECT_EQ(MembersAfter(plan.value().layout, losses).value(), survivors);
+}
+
 TEST(LayoutChange, WhatCannotBeSaysWhyAndWhatToDo) {
   const auto refusal = [](LayoutChange change) {
     const auto members = MembersAfter(Three(), {&change, 1});

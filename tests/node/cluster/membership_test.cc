@@ -111,6 +111,35 @@ TEST_F(MemberTest, ALaterOrderEndsTheOneThatItContradicts) {
             nullptr);
 }
 
+TEST_F(MemberTest, TellsTheOthersThatItsWaitingChangeWasWithdrawnElsewhere) {
+  bench_.cluster().Permit(bench_.now(), {.layout = 1, .waiting = {"n3 leaves: n2 is down"}});
+  bench_.Sync();
+  ASSERT_NE(bench_.Sent<wire::LayoutNews>(Bench::Peer(3)).back().waiting, "");
+
+  Bench other;
+  other.cluster().WithdrawAll(other.now(), {.by = "ann", .at = other.now().wall});
+  other.Sync();
+  bench_.Receive(Bench::Peer(2), other.Sent<wire::LayoutNews>(Bench::Peer(3)).back());
+  const auto news = bench_.Sent<wire::LayoutNews>(Bench::Peer(3));
+  ASSERT_FALSE(news.empty());
+  EXPECT_EQ(news.back().waiting, "");
+}
+
+// It tells nobody of its layouts until their own row is written.
+TEST(NewMember, WritesItsLayoutsAfterACrashThatLeftThemOnlyInTheRowOfTheSettings) {
+  storage::Identity identity;
+  identity.node = Bench::Self();
+  AppendBytes(&identity.settings, LayoutHistory(LayoutOf(3)).Encode());
+  AppendBytes(&identity.settings,
+              cluster::Settings().With({.id = "1", .changes = {{"a", "b"}}})->Encode());
+  cluster::Cluster member({.cluster = "test"}, NumberedMember(1), identity, Random(1));
+  member.Tick({});
+  cluster::Effects effects;
+  member.TakeEffects(&effects);
+  EXPECT_EQ(std::ranges::count(effects.verbs, storage::LayoutsRowKey(), &storage::StoreVerb::key),
+            1);
+}
+
 // This node is cut off while n4 joins and is removed.
 class ReturningMemberTest : public MemberTest {
  protected:

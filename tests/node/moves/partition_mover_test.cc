@@ -239,20 +239,56 @@ TEST_F(MovingNodeTest, ASessionDoesNotWaitForADeadNewReplica) {
   EXPECT_TRUE(reply != nullptr && !reply->error);
 }
 
-TEST_F(MovingNodeTest, ALeavingNodeServesWhileTheRegionsCannotVoteOnItsRemoval) {
-  std::vector members = {MemberIn(1, "us", 0), MemberIn(2, "us"), MemberIn(3, "us"),
-                         MemberIn(4, "eu"),    MemberIn(5, "eu"), MemberIn(6, "eu")};
+TEST_F(MovingNodeTest, ARecordStaysWhileItsReceiverInANewRegionIsAbsent) {
+  std::vector members = {MemberIn(1, "us", 0), MemberIn(2, "us", 0), MemberIn(3, "eu"),
+                         MemberIn(4, "eu"), MemberIn(5, "eu")};
   Start(members);
-  members[0].leaving = true;
+  members[1].weight = 1;
   MoveTo(members);
-  Run();
-  const auto is_refused = [&] {
+  bench_->PeerDown(Bench::Peer(2));
+  bench_->Receive(Bench::Peer(3),
+                  wire::WriteRequest{.key = RecordKeyOf("k"),
+                                     .record = storage::EncodeRecord(RecordOf(3, 1, "v")),
+                                     .budget = std::chrono::seconds(1)});
+  for (int second = 0; second < 3; ++second) Run();
+  EXPECT_EQ(bench_->Stored(RecordKeyOf("k")), RecordOf(3, 1, "v"));
+}
+
+// This node leaves the region us, and has no data to hand over.
+class LeavingNodeTest : public MovingNodeTest {
+ protected:
+  void SetUp() override {
+    std::vector members = {MemberIn(1, "us", 0), MemberIn(2, "us"), MemberIn(3, "us"),
+                           MemberIn(4, "eu"),    MemberIn(5, "eu"), MemberIn(6, "eu")};
+    Start(members);
+    members[0].leaving = true;
+    MoveTo(members);
+  }
+  bool RefusesClients() {
     const wire::ClientReply* const reply = bench_->Reply(bench_->Submit(GetOf("k")));
     return reply != nullptr && reply->error && reply->error->text.contains("being removed");
-  };
-  EXPECT_TRUE(is_refused());
+  }
+};
+
+TEST_F(LeavingNodeTest, ServesWhileTheRegionsCannotVoteOnItsRemoval) {
+  Run();
+  EXPECT_TRUE(RefusesClients());
   for (const uint64_t member : {5U, 6U}) bench_->PeerDown(Bench::Peer(member));
-  EXPECT_FALSE(is_refused());
+  EXPECT_FALSE(RefusesClients());
+}
+
+TEST_F(LeavingNodeTest, ServesWhileItsRegionNeedsItForAMajority) {
+  Run();
+  bench_->PeerDown(Bench::Peer(3));
+  EXPECT_FALSE(RefusesClients());
+}
+
+TEST_F(LeavingNodeTest, ServesWhileAWaitingOrderKeepsIt) {
+  const ring::LayoutChange stay{
+      .kind = ring::LayoutChange::Kind::kWeight, .id = Bench::Self(), .member = {.weight = 50}};
+  ASSERT_TRUE(bench_->cluster().Order({&stay, 1}, {.by = "ann", .at = bench_->now().wall}));
+  Run();
+  EXPECT_FALSE(RefusesClients());
 }
 
 // This node is the only replica in eu, and us answers no parcel.
@@ -297,6 +333,24 @@ TEST_F(UnsentWritesTest, DelayNoMoveWhenARegionGivesUpTheirBucketAndHasLostItsRe
   const auto notices = bench_->Sent<wire::MoveNotice>(Bench::Peer(4));
   ASSERT_FALSE(notices.empty());
   EXPECT_EQ(notices.back().fenced, layouts().epoch());
+}
+
+// Such a region gets no comparison after an overflow, so its lag passes the write.
+TEST_F(UnsentWritesTest, DoNotCountForWRegionsInARegionThatIsBeingDrained) {
+  NodeOptions options;
+  options.outbox_bytes_max = 1;
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.w_regions = 2}));
+  std::vector members = {MemberIn(2, "us"), MemberIn(3, "ap"), MemberIn(1, "eu")};
+  Start(members, options, buckets);
+  members[0].weight = 0;
+  members[0].leaving = true;
+  MoveTo(members);
+  const uint64_t ticket = bench_->Submit(PutOf("k", std::string(1000, 'v')));
+  for (int second = 0; second < 3; ++second) Run();
+  const wire::ClientReply* const reply = bench_->Reply(ticket);
+  ASSERT_TRUE(reply != nullptr && reply->error);
+  EXPECT_EQ(reply->error->code, Code::kUnknownOutcome);
 }
 
 TEST_F(UnsentWritesTest, AreSentAlthoughTheirOnlyReaderWasRemoved) {

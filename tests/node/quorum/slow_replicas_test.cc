@@ -242,6 +242,24 @@ TEST(SlowReplica, MakesAClusterThatIsLateAltogetherNoTwiceAsBusy) {
   EXPECT_LE(asked, kReads + kReads / 10 + HedgeBudget::kSavedMost);
 }
 
+// Its disk hangs, but it answers one read from memory, so it does not count as silent.
+TEST(SlowReplica, ThatAnswersOnlySomeReadsFailsNoneWhenTheHedgesAreUsedUp) {
+  Bench bench(3, WithoutBackground());
+  Others others(&bench);
+  const uint64_t hanging = OrderOf(&others).first;
+  others.Take(hanging, milliseconds(3));
+  bench.Submit(GetOf("k"));
+  others.Pass(milliseconds(1));
+  others.Take(hanging, seconds(60));
+  std::vector<uint64_t> tickets(size_t{2} * HedgeBudget::kSavedMost);
+  for (uint64_t& ticket : tickets) ticket = bench.Submit(GetOf("k"));
+  others.Pass(std::chrono::duration_cast<milliseconds>(NodeOptions().deadline_default));
+  const auto has_failed = [&](uint64_t ticket) {
+    return bench.Reply(ticket) == nullptr || bench.Reply(ticket)->error.has_value();
+  };
+  EXPECT_EQ(std::ranges::count_if(tickets, has_failed), 0);
+}
+
 TEST(SlowStore, OfTheCoordinatorKeepsNoReadWaitingThatTheOthersCanAnswer) {
   Bench bench(3, WithoutBackground());
   Others others(&bench);

@@ -267,6 +267,16 @@ TEST_F(ReaperTest, TombstonesThatAllHoldGoInBatchesWithoutBeingSent) {
   EXPECT_EQ(bench_.engine().Estimate().data_keys, 0U);
 }
 
+// The other replicas would copy it back.
+TEST_F(ReaperTest, ARemovalThatABusyStoreRefusesIsRepeated) {
+  bench_.FailStore({Code::kBusy, "too many writes"});
+  DropTombstone();
+  EXPECT_TRUE(Holds());
+  bench_.RepairStore();
+  Pass(seconds(1));
+  EXPECT_FALSE(Holds());
+}
+
 TEST_F(ReaperTest, LiveRecordsAreNotRead) {
   for (uint64_t i = 0; i < 2000; ++i)
     Hold(RecordKeyOf("live" + std::to_string(i)), RecordOf(6, i + 1, "v"));

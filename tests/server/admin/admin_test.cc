@@ -93,6 +93,18 @@ TEST_F(AdminTest, NamesWhatIsWrong) {
   }
 }
 
+// Another member may have accepted a change a moment ago.
+TEST_F(AdminTest, ACancellationWithdrawsAlsoTheChangesThatThisNodeHasNotHeardOf) {
+  const ring::Layout layout = LayoutOfThree();
+  for (const ring::Member& member : layout.members()) {
+    if (member.name == Self()) continue;
+    cluster_.PeerUp({}, member.id);
+    node_->PeerUp({}, member.id);
+  }
+  EXPECT_THAT(Refusal("cluster.cancel").text, HasSubstr("no change is in progress"));
+  EXPECT_NE(cluster_.log().Find("any waiting changes are withdrawn"), nullptr);
+}
+
 TEST_F(AdminTest, ShowsTheHintsByOwner) {
   hints_.Changed(IdOf("n2"), {}, {120});
   const auto shown = Ask("hints.show");

@@ -289,6 +289,24 @@ TEST_F(BucketVerdictTest, NamesTheStandardBucketsTooWhenTheyLackAQuorum) {
   }
 }
 
+// A write waits for that region only briefly.
+TEST_F(BucketVerdictTest, ServesWritesWhileTheRegionThatABucketMovesToIsDown) {
+  layout_ = PlanOfMembers({{.name = "n1", .region = "eu"}, {.name = "n2", .region = "us"}});
+  NodeNetwork network(layout_, table_);
+  network.Stop(layout_.members()[1].id);
+  ring::LayoutHistory history(layout_);
+  const auto next = ring::PlanLayout(
+      {.members = layout_.members(), .partition_bits = kDrawnPartitionBits, .previous = &layout_});
+  ASSERT_TRUE(history.Add(ring::Target{.layout = next.value().layout}));
+  ASSERT_TRUE(table_.Set("orders", {.regions = {{"us", 1}}}));
+  table_.SetBefore(/*since=*/2, {{"orders", 3}}, {{"orders", {{"eu", 1}}}});
+  const insight::BucketRules rules =
+      BucketRulesOf(&history, layout_.version(), table_, BucketNaming::kShown).value();
+  const insight::BucketClass& orders = *std::ranges::find_if(
+      rules.classes, [](const auto& each) { return std::ranges::count(each.names, "orders") > 0; });
+  EXPECT_EQ(ServiceOf(rules, orders, network.Views()).at(0).writes, Service::kServed);
+}
+
 TEST_F(BucketVerdictTest, CountsTheCoresOfAMachineAsOneNode) {
   layout_ = PlanOfMembers({{.name = "n1"}, {.name = "n1.core2"}, {.name = "n2"}, {.name = "n3"}});
   EXPECT_THAT(Judge(0).health.headline, testing::StartsWith("SAFE: all 3 nodes are ready."));

@@ -7,6 +7,7 @@
 
 #include "ring/planner.h"
 #include "server/admin/changes/new_losses.h"
+#include "server/admin/changes/region_checks.h"
 
 namespace eddy::server {
 namespace {
@@ -132,6 +133,20 @@ TEST_F(RegionLossTest, PartitionsThatALeavingMemberStillServesOutliveTheRestOfIt
   const ring::BucketLoss loss = Lost().Of("patients");
   EXPECT_FALSE(loss.empty());
   EXPECT_FALSE(loss.is_whole());
+}
+
+// A move of the bucket would wait for the lost member.
+TEST_F(RegionLossTest, ARefusedRemovalProposesToKeepTheLeavingMemberOfItsRegion) {
+  ring::Member leaver = MemberIn("eu", 2);
+  leaver.weight = 0;
+  leaver.leaving = true;
+  ChangeTo({MemberIn("eu", 1), leaver, MemberIn("us", 3)});
+  const ring::Layout& before = history_.newest();
+  const auto after =
+      ring::PlanLayout({.members = {leaver, MemberIn("us", 3)}, .previous = &before});
+  const Status checked = CheckRegionsOfLayout(before, after.value().layout, table_);
+  ASSERT_FALSE(checked.has_value());
+  EXPECT_THAT(checked.error().text, ::testing::HasSubstr("'eddyctl cluster set-weight n2 100'"));
 }
 
 TEST_F(RegionLossTest, AReopenedBucketIsNotMarkedAgain) {

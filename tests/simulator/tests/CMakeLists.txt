@@ -2,10 +2,9 @@ eddy_test(simulator_test IN simulator_test
   SOURCES ../../wire/messages.cc backlog_test.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
           minimize_test.cc network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc large_ring.cc large_ring_test.cc page_races_test.cc sequence_history_test.cc
-          table_snapshot_test.cc
+          busy_table_test.cc table_snapshot_test.cc
           rewind_test.cc stream_history_test.cc stream_races_test.cc table_writer_test.cc
   LINKS eddy_sim eddy_wire
-  GATE PinnedSeeds
   DEEP Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs
        All/ScenarioFiles.EachExpectationCanFail All/ScenarioFiles.ThePlantedBugsThatItNamesBreakIt
        Determinism.OtherSeedsGiveOtherTraces Minimize.KeepsWhatABugNeeds)

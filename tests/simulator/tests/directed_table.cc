@@ -11,13 +11,14 @@ namespace eddy::sim {
 
 namespace {
 
-Plan PlanOfDirectedTable(Duration reap_after) {
+Plan PlanOfDirectedTable(Duration reap_after, size_t operations_max) {
   const auto exactly = [](Duration length) { return Span{length, length}; };
   Plan plan;
   plan.seed = 1;
   plan.partition_bits = plan.node.partition_bits = 3;
   plan.node.anti_entropy_period = std::chrono::seconds(5);
   plan.node.reap_after = reap_after;
+  plan.node.operations_max = operations_max;
   plan.node.tree_age_max = Duration{};
   plan.network.delay = exactly(std::chrono::microseconds(500));
   plan.network.stall_before_reset = exactly(std::chrono::seconds(1));
@@ -29,8 +30,8 @@ Plan PlanOfDirectedTable(Duration reap_after) {
 
 }  // namespace
 
-DirectedTable::DirectedTable(PlantedBug bug, Duration reap_after)
-    : Machines(PlanOfDirectedTable(reap_after), bug, {}) {
+DirectedTable::DirectedTable(PlantedBug bug, Duration reap_after, size_t operations_max)
+    : Machines(PlanOfDirectedTable(reap_after, operations_max), bug, {}) {
   for (NodeIndex index; index.value < plan_.nodes; ++index.value) Start(index);
   RunFor(std::chrono::seconds(10));
   Change(NodeIndex{0}, [](std::optional<insight::Table>* table) {
@@ -72,6 +73,11 @@ bool DirectedTable::RunUntil(const std::function<bool()>& holds) {
   const VirtualTime until = world_.now + std::chrono::minutes(2);
   while (!holds() && world_.now < until) RunFor(std::chrono::milliseconds(10));
   return holds();
+}
+
+void DirectedTable::SendDropped() {
+  Drop({});
+  for (auto& [from, to, message] : std::exchange(dropped_, {})) Sent(from, to, std::move(message));
 }
 
 NodeIndex DirectedTable::LeaderOf(const std::function<void()>& write) {
@@ -118,7 +124,10 @@ void DirectedTable::ChangeLinks(NodeIndex index, void (Network::*change)(NodeInd
 void DirectedTable::Wrong(std::string what) { ADD_FAILURE() << what; }
 
 void DirectedTable::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
-  if (filter_ && filter_(from, IndexOf(to), message)) return;
+  if (filter_ && filter_(from, IndexOf(to), message)) {
+    dropped_.emplace_back(from, to, std::move(message));
+    return;
+  }
   Machines::Sent(from, to, std::move(message));
 }
 

@@ -7,7 +7,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "tests/simulator/machines.h"
 #include "tests/simulator/tables/sim_tables.h"
@@ -23,7 +25,8 @@ class DirectedTable final : public Machines {
   using Request = std::function<server::Task<Result<T>>(server::TableService*)>;
 
   // The table is empty and has index 0. `reap_after`: zero keeps tombstones for ever.
-  DirectedTable(PlantedBug bug, Duration reap_after);
+  DirectedTable(PlantedBug bug, Duration reap_after,
+                size_t operations_max = node::NodeOptions().operations_max);
 
   using Machines::At;
   // As that node knows it.
@@ -33,6 +36,8 @@ class DirectedTable final : public Machines {
   // False: it did not hold within two minutes.
   bool RunUntil(const std::function<bool()>& holds);
   void Drop(Filter filter) { filter_ = std::move(filter); }
+  // Clears the filter, and sends what filters have dropped so far.
+  void SendDropped();
   void Isolate(NodeIndex index) { ChangeLinks(index, &Network::Cut); }
   void Reconnect(NodeIndex index) { ChangeLinks(index, &Network::Mend); }
   void Start(NodeIndex index);
@@ -84,6 +89,7 @@ class DirectedTable final : public Machines {
   void Stopped(NodeIndex, bool) override {}
 
   Filter filter_;
+  std::vector<std::tuple<NodeIndex, NodeId, wire::PeerMessage>> dropped_;
 };
 
 }  // namespace eddy::sim

@@ -162,6 +162,31 @@ TEST(PageRaces, APageThatListsOnlyOnceSkipsAnItem) {
   EXPECT_EQ(PageRace(PlantedBug::kPageListsOnce).ScanDuringAppends(), 2U);
 }
 
+// Writers stop naming the entries of a deleted index, so those that are left are incomplete.
+TEST(PageRaces, APageFailsIfItsIndexIsDeletedBeforeItEnds) {
+  constexpr NodeIndex kReader{0};
+  DirectedTable cluster(PlantedBug::kNone, /*reap_after=*/{});
+  ItemOperation put{.kind = ItemOperation::Kind::kPut, .number = 1};
+  put.index_keys[0] = 1;
+  cluster.Write(kReader, put);
+  const server::TableRef known = cluster.Definition(kReader);
+  cluster.Drop([](NodeIndex, NodeIndex, const wire::PeerMessage& message) {
+    return std::holds_alternative<wire::ReadReply>(message);
+  });
+  const auto page = cluster.Begin<server::ItemPage>(kReader, [&](server::TableService* service) {
+    return service->reader().Scan({.table = known, .index = &known->indexes.front()}, {});
+  });
+  cluster.RunFor(std::chrono::milliseconds(20));
+  cluster.Change(kReader, [](std::optional<insight::Table>* table) {
+    (*table)->indexes.clear();
+    return Status();
+  });
+  ASSERT_FALSE(page->has_value());
+  cluster.SendDropped();
+  ASSERT_TRUE(cluster.RunUntil([&] { return page->has_value(); }));
+  EXPECT_FALSE((*page)->has_value());
+}
+
 TEST(PageRaces, APageThatRunsOutOfTimeRemovesTheStaleEntriesOfItsLastItem) {
   constexpr NodeIndex kReader{0};
   DirectedTable cluster(PlantedBug::kNone, /*reap_after=*/{});

@@ -94,25 +94,6 @@ TEST(PlantedBugs, AnOverflowAtAFallbackNodeFindsAFalseLag) {
   ExpectScheduleFinds("dropped-hints", PlantedBug::kDroppedHintsForgotten, "lag: ");
 }
 
-TEST(PinnedSeeds, TheSplitsThatOnceGaveTwoHomesOrAFalseLagHold) {
-  const auto violation_of = [](uint64_t seed, bool restarts) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.regions = true;
-    options.plan.restarts_behind_cut = restarts;
-    options.plan.without.fill(true);
-    options.plan.without[static_cast<size_t>(Fault::kSplit)] = false;
-    return RunWorld(options).violation;
-  };
-  for (const uint32_t seed : {5'000'810U, 5'002'766U, 5'003'330U}) {
-    EXPECT_EQ(violation_of(seed, false), "") << seed;
-    EXPECT_EQ(violation_of(seed, true), "") << seed;
-  }
-  for (const uint32_t seed : {5'005'322U, 5'006'074U, 5'008'674U}) {
-    EXPECT_EQ(violation_of(seed, false), "") << seed;
-  }
-}
-
 TEST(PlantedBugs, LossesDuringTransfersFindALimitOnTheLiveLayouts) {
   RunOptions options;
   options.plan.has_operator = true;

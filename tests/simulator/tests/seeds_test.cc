@@ -24,7 +24,7 @@ Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
 }
 
 // The long tier runs whole sweeps, and the deep tier three of every ten seeds. CI runs
-// TenSeeds, and PinnedSeeds, each of which has found a fault.
+// TenSeeds.
 bool IsLong() { return std::getenv("EDDY_LONG") != nullptr; }
 bool IsSwept(uint64_t run) { return IsLong() || run % 10 == 1 || run % 10 == 6 || run % 10 == 8; }
 // The part of a whole sweep's count that this tier must reach.
@@ -142,218 +142,6 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
   }
 }
 
-TEST(PinnedSeeds, CatchUpWhileTheStoresAreBusy) {
-  for (const bool log : {true, false}) {
-    RunOptions options;
-    options.plan.seed = log ? 71100062 : 71700116;
-    options.plan.log = log;
-    options.plan.linearizable = !log;
-    EXPECT_EQ(RunWorld(options).violation, "") << options.plan.seed;
-  }
-}
-
-TEST(PinnedSeeds, MarkAWriteThatIsLostWithALeavingFallbackNode) {
-  RunOptions options;
-  options.plan.seed = 772'000'294;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, ExpectWritesToSucceedWhileABucketsNextRegionIsDown) {
-  RunOptions options;
-  options.plan.seed = 775'001'454;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, LetTheFirstRegionRemoveARegionThatItCannotReach) {
-  RunOptions options;
-  options.plan.seed = 797'003'815;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, KeepAFormerReplicasRecordsWhileItsReceiversAreAbsent) {
-  for (const uint64_t seed : {799'160'034U, 799'361'804U}) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.has_operator = true;
-    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
-  }
-}
-
-TEST(PinnedSeeds, JudgeAJoinOnlyWhenTheNewMemberKnowsOfIt) {
-  RunOptions options;
-  options.plan.seed = 799'163'753;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, EndABackfillWhosePageHasMoreRowsThanTheNodeTakes) {
-  RunOptions options;
-  options.plan.seed = 799'132'946;
-  options.plan.tables = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, AnswerInTimeATryThatAMoveHasSentBack) {
-  RunOptions options;
-  options.plan.seed = 799'431'338;
-  options.plan.tables = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, AdmitNoNodeThatHasJoinedAndLeftDuringACut) {
-  RunOptions options;
-  options.plan.seed = 799'433'630;
-  options.plan.tables = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, ProposeToKeepALeavingMemberWhenTheRestOfItsRegionIsLost) {
-  RunOptions options;
-  options.plan.seed = 799'510'754;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, AwaitTheTombstonesThatAFastClockHasDated) {
-  RunOptions options;
-  options.plan.seed = 799'152'542;
-  options.plan.tables = options.plan.streams = true;
-  options.length = kStreamsLength;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, RemoveTheRowsOfAStreamThatExpiresAtTheVeryEnd) {
-  RunOptions options;
-  options.plan.seed = 799'963'253;
-  options.plan.tables = options.plan.streams = true;
-  options.length = kStreamsLength;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, CountTheCopyOfARefusedTransactionThatTheNetworkRepeats) {
-  EXPECT_EQ(RunSeed(799'913'728).violation, "");
-}
-
-TEST(PinnedSeeds, KeepAPipelineInOrderThatIsResentToAPausedLeader) {
-  RunOptions options;
-  options.plan.seed = 794'012'178;
-  options.plan.linearizable = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, KeepABlindAdditionThatOnlyFallbackNodesHaveAcknowledged) {
-  EXPECT_EQ(RunSeed(760'408'018).violation, "");
-}
-
-TEST(PinnedSeeds, KeepAMemberRemovedWhileAnotherLeaderConfirmsItsBlindAddition) {
-  RunOptions options;
-  options.plan.seed = 793'007'081;
-  options.plan.linearizable = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, CountNoZoneThatTheCoordinatorsOwnHintWillLeave) {
-  EXPECT_EQ(RunSeed(799'611'017).violation, "");
-}
-
-TEST(PinnedSeeds, KeepDbSizeSerialWhenTheLeaderIsOverloaded) {
-  RunOptions options;
-  options.plan.seed = 799'840'633;
-  options.plan.log = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, LoseNoJobToTheFirstTryOfAResentBlockingPop) {
-  RunOptions options;
-  options.plan.seed = 799'950'870;
-  options.plan.log = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, SayInTheVerdictThatADiskInAnotherRegionIsFull) {
-  RunOptions options;
-  options.plan.seed = 800'103'837;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, CountAFormerReplicaAsASecondZoneWhenWholeLayoutsMove) {
-  RunOptions options;
-  options.plan.seed = 800'103'701;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, SpreadDecisionsAfterANewMemberCrashedBetweenSettingsAndLayouts) {
-  EXPECT_EQ(RunSeed(800'300'418).violation, "");
-}
-
-TEST(PinnedSeeds, CompareWithAReplicaWhoseHintsNeverEnd) {
-  RunOptions options;
-  options.plan.seed = 800'300'416;
-  options.plan.tables = options.plan.streams = true;
-  options.length = kStreamsLength;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, TakeParcelsInARegionThatGivesUpABucketAndHasLostItsQuorum) {
-  RunOptions options;
-  options.plan.seed = 800'541'247;
-  options.plan.has_operator = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, RemoveALockThatHasExpiredOnlyByTheTimeOfTheLog) {
-  RunOptions options;
-  options.plan.seed = 800'521'883;
-  options.plan.log = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, SlowNoNodeDownWhileAnotherIsUnderRepair) {
-  EXPECT_EQ(RunSeed(800'400'207).violation, "");
-}
-
-TEST(PinnedSeeds, CountNoZoneWhoseFallbackNodeHasNotAnswered) {
-  EXPECT_EQ(RunSeed(760'619'004).violation, "");
-}
-
-std::string ViolationWithOperator(uint64_t seed) {
-  RunOptions options;
-  options.plan.seed = seed;
-  options.plan.has_operator = true;
-  return RunWorld(options).violation;
-}
-
-TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
-  for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U, 13383U}) {
-    EXPECT_EQ(ViolationWithOperator(seed), "") << "eddy-sim --operator --seed " << seed;
-  }
-}
-
-TEST(PinnedSeeds, MarkAWriteWhoseReplicaAndFallbackNodeAreRemovedOneByOne) {
-  EXPECT_EQ(ViolationWithOperator(800'940'439), "");
-}
-
-TEST(PinnedSeeds, ServeOnALeavingNodeWhoseRegionNeedsItForAMajority) {
-  EXPECT_EQ(ViolationWithOperator(801'044'412), "");
-}
-
-TEST(PinnedSeeds, ServeOnALeavingNodeThatAWaitingOrderKeeps) {
-  EXPECT_EQ(ViolationWithOperator(801'242'054), "");
-}
-
-TEST(PinnedSeeds, ForceALayoutWhoseFirstRegionHasOnlyALeavingMemberLeft) {
-  EXPECT_EQ(ViolationWithOperator(801'344'061), "");
-}
-
-TEST(PinnedSeeds, AcceptAWriteWhoseOneFallbackNodeCountsInTwoLayouts) {
-  EXPECT_EQ(ViolationWithOperator(801'144'948), "");
-}
-
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
@@ -377,54 +165,6 @@ TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
       ASSERT_EQ(RunWorld(options).violation, "")
           << "eddy-sim --focus " << focus << " --seed " << seed;
     }
-  }
-}
-
-TEST(PinnedSeeds, KeepEveryPromiseWhenAFullDiskRefusesTheSecondRoundOfAnOverwrite) {
-  RunOptions options;
-  options.plan.seed = 102'655;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, KeepEveryPromiseWhenAFailedSyncRefusesTheSecondRoundOfAnOverwrite) {
-  EXPECT_EQ(RunSeed(207'374).violation, "");
-}
-
-TEST(PinnedSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
-  RunOptions options;
-  options.plan.seed = 600'485;
-  options.plan.linearizable = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, VerifyAnOverloadedReplicaThatKeepsMissingWrites) {
-  RunOptions options;
-  options.plan.seed = 920'000'293;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-TEST(PinnedSeeds, KeepTheTimeLimitOfASmallWriteAmongLargeOnes) {
-  for (const uint64_t seed : {67'270'101U, 67'270'182U, 67'270'234U}) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.admission = true;
-    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --admission --seed " << seed;
-  }
-}
-
-TEST(PinnedSeeds, KeepEveryPromiseAcrossRegions) {
-  for (const uint64_t seed : {
-           21'015U,     // a clock is set back across a restart
-           700'323U,    // a node is frozen while its region hands a bucket over
-           800'131U,    // an outbox for a draining region overflows
-           4'001'181U,  // a cut divides regions, and one side notices it first
-           4'001'184U,  // two regions add one element, and only one has begun a chunk
-           4'004'923U,  // retries arrive after their client has confirmed the reply
-       }) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.regions = true;
-    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --regions --seed " << seed;
   }
 }
 
@@ -521,22 +261,6 @@ TEST(TenSeeds, WithASickNodeSlowNoOther) {
 
 TEST(ChosenSeeds, WithASickNodeSlowNoOther) { ExpectSickNodesSlowNoOther(Sweep(11, 200)); }
 
-TEST(PinnedSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
-  RunOptions options;
-  options.plan.seed = 700088;
-  options.plan.availability = true;
-  options.plan.log = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
-// An election misses the deadline of a command that has waited for a lock.
-TEST(PinnedSeeds, KeepTheLeaderAfterOneLateVote) {
-  RunOptions options;
-  options.plan.seed = 182;
-  options.plan.availability = options.plan.tables = true;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
 TEST(LogSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 80)) {
@@ -607,31 +331,6 @@ TEST(StreamSeeds, KeepEveryPromise) {
   for (const char* name :
        {"stream_records", "stream_expiries", "stream_switches", "stream_items_replayed"}) {
     EXPECT_GT(counters[name], Share(20)) << name;
-  }
-}
-
-TEST(PinnedSeeds, OfTablesThatHaveFoundFaultsPass) {
-  // A tombstone was removed with the outcome of a delayed attempt, and a page's own reads
-  // left it no room. Readers in another region asked for rounds faster than those could end.
-  // A query ended with a partial page when its index was deleted.
-  for (const auto& [seed, regions] :
-       {std::pair(100'004U, false), {100'016U, false}, {100'325U, true}, {504'434U, false}}) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.tables = true;
-    options.plan.regions = regions;
-    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
-  }
-}
-
-TEST(PinnedSeeds, OfTablesThatHaveMisledACheckerPass) {
-  // A leave and a join were decided instead of a takeover. A node set an expiry time by a late
-  // reading of a peer's clock.
-  for (const uint64_t seed : {3'001'791U, 3'002'905U}) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.tables = true;
-    EXPECT_EQ(RunWorld(options).violation, "") << "seed " << seed;
   }
 }
 

@@ -253,6 +253,15 @@ TEST_F(LinearizableRouting, ResendsACommandWhoseLeaderWasReplacedDuringItsVote) 
   EXPECT_FALSE(bench_.Reply(ticket)->error);
 }
 
+// One late vote fails all commands that wait for it, and must not depose the leader.
+TEST_F(LinearizableRouting, PassesOverALeaderOnlyAfterItsSecondRefusal) {
+  bench_.Submit(Push("a"));
+  Refuse(0, SentTo(0).at(0), Code::kUnavailable);
+  ASSERT_TRUE(SentTo(1).empty());
+  Refuse(0, SentTo(0).at(0), Code::kUnavailable);
+  EXPECT_EQ(SentTo(1).size(), 1U);
+}
+
 TEST_F(LinearizableRouting, PassesOnTheSecondUnknownOutcome) {
   const uint64_t ticket = bench_.Submit(Push("a"));
   Refuse(0, SentTo(0).at(0), Code::kUnknownOutcome);

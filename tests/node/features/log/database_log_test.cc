@@ -499,6 +499,19 @@ TEST_F(DatabaseLogTest, ALeaderThatHasStoodInSendsItsWaitingCommandsBackWhenItIs
   EXPECT_EQ(replies[0].reply.error.value().reason, Reason::kSuperseded);
 }
 
+TEST_F(DatabaseLogTest, ADeposedLeaderRoutesAgainAPutOfItsOwnClientThatItHasNotRun) {
+  const uint64_t ticket =
+      bench_.Submit({.bucket = database_, .key = "n", .action = wire::PutAction{.value = "1"}});
+  AnswerReads();
+  AnswerVote(superseded_);
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  bench_.Advance(std::chrono::milliseconds(500));
+  Elect();
+  AnswerVote();
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench_.Reply(ticket)->error);
+}
+
 TEST_F(DatabaseLogTest, AListingWaitsUntilTheRecordsHaveTheAcknowledgedWrites) {
   Increment();
   Elect();

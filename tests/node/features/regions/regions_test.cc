@@ -12,10 +12,12 @@
 #include "node/background/parcel.h"
 #include "node/features/regions/home_reports.h"
 #include "node/features/regions/link_window.h"
+#include "node/features/regions/outbox.h"
 #include "node/features/regions/vote_lease.h"
 #include "node/routing/bucket_regions.h"
 #include "ring/planner.h"
 #include "storage/features/outbox_rows.h"
+#include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "tests/node/bench.h"
 
@@ -136,6 +138,87 @@ TEST_F(NeighbourReports, ANodeMayHaveJoinedARunThatEndedAfterItsReport) {
   EXPECT_FALSE(Summary().is_complete());
   Report(second(), kLongAgo);
   EXPECT_TRUE(Summary().is_complete());
+}
+
+// This node is in eu, the first region. The last member is the region us.
+ring::Layout EuAndUs(size_t members) {
+  ring::PlanRequest request{.members = LayoutOf(members).members(), .first_region = "eu"};
+  request.partition_bits = 4;
+  for (ring::Member& member : request.members) member.region = "eu";
+  request.members.back().region = "us";
+  return ring::PlanLayout(request)->layout;
+}
+
+// Its neighbours may have handed its buckets to another region meanwhile.
+TEST(VoteLease, EndsWithAStallAlthoughTheFirstRegionNeedsNoVote) {
+  const ring::Layout layout = EuAndUs(2);
+  Peers peers(Bench::Self());
+  Topology topology(LayoutOf(1), &peers);
+  topology.Follow(ring::LayoutHistory(layout), layout.version());
+  VoteLease lease(&topology);
+  const MonotonicTime start(std::chrono::seconds(10));
+  lease.Tick(start, MonotonicTime::max());
+  EXPECT_TRUE(lease.IsHeldSince(start + VoteLease::kStallMax, start));
+
+  const MonotonicTime resumed = start + 2 * VoteLease::kStallMax;
+  EXPECT_FALSE(lease.IsHeldSince(resumed, start));
+  lease.Tick(resumed, MonotonicTime::max());
+  EXPECT_FALSE(lease.IsHeldSince(resumed, start));
+  EXPECT_TRUE(lease.IsHeldSince(resumed, resumed));
+}
+
+// The failure detector may take much longer to notice the cut than the other side does.
+TEST(RegionVote, EndsSoonAfterMostOfTheRegionHasFallenSilent) {
+  Bench bench(EuAndUs(4), {.partition_bits = 4}, {});
+  bench.GrantLeases();
+  const auto gives_vote_after = [&](int ticks, bool neighbour_answers) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      bench.Advance(std::chrono::milliseconds(50));
+      for (const auto& asked : bench.Sent<wire::LagRequest>(Bench::Peer(2))) {
+        if (neighbour_answers) bench.Receive(Bench::Peer(2), wire::LagReply{.op = asked.op});
+      }
+    }
+    bench.Receive(Bench::Peer(4), wire::LagRequest{.wants_vote = true});
+    return bench.Sent<wire::LagReply>(Bench::Peer(4)).at(0).homes.value().gives_vote;
+  };
+  EXPECT_TRUE(gives_vote_after(10, /*neighbour_answers=*/true));
+  EXPECT_FALSE(gives_vote_after(25, /*neighbour_answers=*/false));
+}
+
+// A round between regions is slow. If the next one had always begun, no read would end.
+TEST(FarReader, AsksForRoundsLessOftenWhileTheyDoNotSettleItsKey) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set(
+      "b", {.consistency = Consistency::kLinearizable, .regions = {{"us", 1}, {"eu", 2}}}));
+  Bench bench(EuAndUs(3), {.partition_bits = 4}, buckets);
+  bench.GrantLeases();
+  uint64_t rounds = 0;
+  for (int tick = 0; tick < 300; ++tick) {
+    if (tick % 50 == 0) bench.Submit(GetOf("k"));
+    bench.Advance(std::chrono::milliseconds(10));
+    bench.Sync();
+    storage::Voted begun;
+    begun.promised.number = 1 + rounds;
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      for (const auto& read : bench.Sent<wire::ReadRequest>(peer)) {
+        bench.Receive(peer, wire::ReadReply{.op = read.op, .record = storage::EncodeVoted(begun)});
+      }
+      for (const auto& round : bench.Sent<wire::ForwardRequest>(peer)) {
+        ++rounds;
+        bench.Receive(peer, wire::ForwardReply{.op = round.op});
+      }
+    }
+  }
+  EXPECT_GE(rounds, 3U);
+  EXPECT_LE(rounds, 6U);
+}
+
+// The wall clock may have been set back since, by any amount.
+TEST(Outbox, KnowsNoAgeOfAPageFromBeforeTheRestart) {
+  const Outbox outbox(/*boot=*/2, {});
+  const Now written{MonotonicTime(std::chrono::seconds(7)), WallTime(std::chrono::seconds(9))};
+  EXPECT_EQ(outbox.TimeOf({.boot = 2, .at = written}), written.monotonic);
+  EXPECT_EQ(outbox.TimeOf({.boot = 1, .at = written}), std::nullopt);
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.
