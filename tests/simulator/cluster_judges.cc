@@ -160,9 +160,7 @@ void Cluster::CountCheckedRules(std::map<std::string, uint64_t>* counters) const
   count("transactions are kept", plan_.transactions, keeps_writes);
   count("sessions do not go back", plan_.focus.empty(), SessionJudge::MayWatch(plan_));
   count("absence needs a primary replica", true, !plan_.MembersChange());
-  count("refused writes are not applied", true, plan_.network.ordered);
-  count("writes on W nodes are acknowledged", true,
-        plan_.network.ordered && plan_.machine_of.empty());
+  count("writes on W nodes are acknowledged", true, plan_.machine_of.empty());
 }
 
 void Cluster::AskRegisters() {

@@ -42,7 +42,7 @@ Checker::Copies Cluster::CopiesOf(KeyIndex key, std::span<const lattice::Dot> do
   // The nodes have found each other by then. A small table of operations refuses writes.
   constexpr std::chrono::seconds kStartMax{5};
   copies.all_zones_answer =
-      zones.size() > 1 && !plan_.MembersChange() && plan_.network.ordered &&
+      zones.size() > 1 && !plan_.MembersChange() &&
       plan_.node.operations_max == node::NodeOptions().operations_max &&
       phase_ == Phase::kBreaking && world_.now > VirtualTime(kStartMax) &&
       std::ranges::all_of(faults_->counts(), [](uint64_t n) { return n == 0; });
@@ -60,7 +60,6 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
     if (auto* reply = std::get_if<wire::TreeReply>(&message)) reply->known = false;
   }
   if (availability_) availability_->NoteSent(from, message);
-  if (const auto* reply = std::get_if<wire::ForwardReply>(&message)) edits_.NoteSent(from, *reply);
   refusals_.Sent(from, IndexOf(to), message);
   Machines::Sent(from, to, std::move(message));
 }

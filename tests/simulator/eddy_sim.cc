@@ -466,7 +466,7 @@ void AddRedisOptions(CLI::App* app, Options* options) {
                 "Check that a node with packet loss, a delay or a stalling disk slows no other")
       ->excludes("--regions", "--admission", "--streams", "--focus", "--without", "--availability");
   app->add_flag("--linearizable", options->linearizable,
-                "Give every seed with an ordered network Redis clients of a linearizable database");
+                "Give every seed Redis clients of a linearizable database");
   app->add_flag("--rewind", options->rewind,
                 "Restore backups to random ticks, in runs of 5 seconds")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",

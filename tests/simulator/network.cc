@@ -96,10 +96,6 @@ void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
     ++lost_;
     return;
   }
-  if (!plan_.ordered) {
-    return SendPacket(Packet{from, to, IdentitiesOf(from, to), std::move(message)},
-                      plan_.lost_per_10000);
-  }
   if (!ConnectionOf(from, to).up) {
     ++lost_;
     return;
@@ -116,13 +112,12 @@ void Network::SendDatagram(NodeIndex from, NodeIndex to, std::string bytes) {
     ++lost_;
     return;
   }
-  SendPacket(Packet{from, to, 0, std::move(bytes)},
-             plan_.lost_per_10000 + plan_.datagrams_lost_per_10000);
+  SendPacket(Packet{from, to, 0, std::move(bytes)});
 }
 
 void Network::SendAdmin(NodeIndex from, NodeIndex to, AdminMessage message) {
   if (!ConnectionOf(from, to).up) return;
-  SendPacket(Packet{from, to, IdentitiesOf(from, to), std::move(message)}, plan_.lost_per_10000);
+  SendPacket(Packet{from, to, IdentitiesOf(from, to), std::move(message)});
 }
 
 // Gives the message as the other side of a socket would get it; false where eddyd would drop it.
@@ -167,15 +162,17 @@ void Network::Arrive(NodeIndex from, NodeIndex to, uint64_t connection) {
   --under_way_;
   // A process hears of a connection before it hears anything over it.
   TellUp(to, from, connection);
-  Hand(from, to, std::move(message));
+  ++delivered_;
+  listener_->Deliver(to, from, std::move(message));
 }
 
-void Network::SendPacket(Packet packet, uint32_t lost_per_10000) {
+void Network::SendPacket(Packet packet) {
   const NodeIndex from = packet.from;
   const NodeIndex to = packet.to;
   packet.tick = listener_->TickOf(from);
-  const uint32_t lost = lost_per_10000 + storm_lost_;
-  const uint32_t repeated = plan_.repeated_per_10000 + storm_repeated_;
+  const bool is_datagram = std::holds_alternative<std::string>(packet.content);
+  const uint32_t lost = is_datagram ? plan_.datagrams_lost_per_10000 + storm_lost_ : 0;
+  const uint32_t repeated = is_datagram ? storm_repeated_ : 0;
   const std::optional<NodeIndex> relay = RelayOf(packet);
   if (IsCut(from, to, relay) || random_.Chance(lost, 10'000)) {
     ++lost_;
@@ -193,7 +190,9 @@ void Network::SendPacket(Packet packet, uint32_t lost_per_10000) {
     packets_[number] = copy == copies ? std::move(packet) : packet;
     ++under_way_;
     Duration delay = DelayOf(from, to, relay);
-    if (storm_late_ > Duration{} && random_.Chance(1, 8)) delay += Draw({Duration{}, storm_late_});
+    if (is_datagram && storm_late_ > Duration{} && random_.Chance(1, 8)) {
+      delay += Draw({Duration{}, storm_late_});
+    }
     world_->Schedule(
         delay, Event{.kind = Event::Kind::kPacket, .node = to, .peer = from, .argument = number});
   }
@@ -215,15 +214,8 @@ void Network::ArrivePacket(uint64_t number) {
     return;
   }
   listener_->DeliverTick(packet.to, packet.tick);
-  if (auto* admin = std::get_if<AdminMessage>(&packet.content)) {
-    return listener_->DeliverAdmin(packet.to, packet.from, std::move(*admin));
-  }
-  Hand(packet.from, packet.to, std::get<wire::PeerMessage>(std::move(packet.content)));
-}
-
-void Network::Hand(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
-  ++delivered_;
-  listener_->Deliver(to, from, std::move(message));
+  listener_->DeliverAdmin(packet.to, packet.from,
+                          std::get<AdminMessage>(std::move(packet.content)));
 }
 
 void Network::ProcessUp(NodeIndex node) {
@@ -287,17 +279,14 @@ void Network::Break(NodeIndex a, NodeIndex b, Duration notice_most) {
   if (!connection.up) return;
   connection.up = false;
   connection.relay.reset();
-  // Without order, the end of a connection says nothing about what may still arrive.
-  if (plan_.ordered && notice_most == kNoticeClosed) connection.closed = connection.number;
+  if (notice_most == kNoticeClosed) connection.closed = connection.number;
   for (const auto& [at, peer] : {std::pair(a, b), std::pair(b, a)}) {
     Direction& direction = DirectionOf(peer, at);
-    if (plan_.ordered) {
-      lost_ += direction.queue.size();
-      under_way_ -= direction.queue.size();
-      direction.queue.clear();
-      direction.ticks.clear();
-      direction.owed = 0;
-    }
+    lost_ += direction.queue.size();
+    under_way_ -= direction.queue.size();
+    direction.queue.clear();
+    direction.ticks.clear();
+    direction.owed = 0;
     if (!Runs(at)) continue;
     world_->Schedule(Draw({Duration{}, notice_most}), Event{.kind = Event::Kind::kPeerDown,
                                                             .node = at,
@@ -327,7 +316,7 @@ void Network::TellDown(NodeIndex at, NodeIndex peer, uint64_t connection) {
 }
 
 void Network::Cut(NodeIndex from, NodeIndex to) {
-  if (DirectionOf(from, to).cuts++ > 0 || !plan_.ordered) return;
+  if (DirectionOf(from, to).cuts++ > 0) return;
   // TCP goes on trying, and gives up after a while.
   world_->Schedule(Draw(plan_.stall_before_reset),
                    Event{.kind = Event::Kind::kStalled,

@@ -1,13 +1,12 @@
-// The network between the nodes, on virtual time. In its ordered manner two nodes share one
-// connection, as TCP gives it: what is sent arrives in order or the connection breaks, and with it
-// all that was on its way; both ends are told, in their own time. A direction that is cut holds
-// what was sent until it is mended or the connection is given up. In its hostile manner each packet
-// goes by itself: lost, repeated, overtaken, arriving at a later life of the process.
+// The network between the nodes, on virtual time. Two nodes share one connection, as TCP gives it:
+// what is sent arrives once and in order, or the connection breaks, and with it all that was on its
+// way; both ends are told, in their own time. A direction that is cut holds what was sent until it
+// is mended or the connection is given up.
 //
 // Invariant: a message is delivered only while both directions of what it needs are allowed and its
 // receiver runs, and nothing is delivered that was not sent.
 //
-// Datagrams, which gossip sends, go each by itself on every network.
+// Datagrams, which gossip sends, may be lost, repeated and overtaken.
 #pragma once
 
 #include <array>
@@ -84,6 +83,7 @@ class Network {
     DirectionOf(from, to).lost_per_mille = per_mille;
   }
   void Reset(NodeIndex a, NodeIndex b);
+  // Of datagrams.
   void Storm(uint32_t lost_per_10000, uint32_t repeated_per_10000, Duration late);
   void Calm() { Storm(0, 0, Duration{}); }
 
@@ -135,8 +135,8 @@ class Network {
   struct Packet {
     NodeIndex from;
     NodeIndex to;
-    uint64_t identities = 0;  // of both, when it was sent; of a message
-    std::variant<wire::PeerMessage, std::string, AdminMessage> content;
+    uint64_t identities = 0;  // of both, when it was sent; of an admin message
+    std::variant<std::string, AdminMessage> content;
     uint64_t tick = 0;
   };
 
@@ -157,13 +157,12 @@ class Network {
   std::optional<NodeIndex> RelayOf(const Packet& packet);
   bool PassCodec(Version version, wire::PeerMessage* message);
   void ScheduleArrival(NodeIndex from, NodeIndex to);
-  void SendPacket(Packet packet, uint32_t lost_per_10000);
+  void SendPacket(Packet packet);
   void Arrive(NodeIndex from, NodeIndex to, uint64_t connection);
   void ArrivePacket(uint64_t packet);
   uint64_t IdentitiesOf(NodeIndex a, NodeIndex b) const {
     return listener_->IdentityOf(a) << 32 | listener_->IdentityOf(b);
   }
-  void Hand(NodeIndex from, NodeIndex to, wire::PeerMessage&& message);
   void Connect(NodeIndex a, NodeIndex b);
   void Establish(NodeIndex a, NodeIndex b);
   void Break(NodeIndex a, NodeIndex b, Duration notice_most);
@@ -185,7 +184,7 @@ class Network {
   std::vector<Connection> connections_;
   uint64_t next_connection_ = 1;
 
-  std::vector<Packet> packets_;  // hostile: by number; free ones are listed below
+  std::vector<Packet> packets_;  // by number; free ones are listed below
   std::vector<uint64_t> packets_free_;
   uint32_t storm_lost_ = 0;
   uint32_t storm_repeated_ = 0;

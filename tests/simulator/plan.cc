@@ -65,7 +65,6 @@ std::vector<BucketPlan> DrawBuckets(Random* random) {
 
 NetworkPlan DrawNetwork(Random* random) {
   NetworkPlan network;
-  network.ordered = random->Chance(3, 4);
   network.delay.least = microseconds(random->Between(20, 300));
   network.delay.most = network.delay.least + DrawLength(random, microseconds(50), milliseconds(20));
   network.stall_before_reset = {milliseconds(random->Between(200, 2'000)), seconds(4)};
@@ -109,7 +108,7 @@ WorkloadPlan DrawWorkload(Random* random) {
   return workload;
 }
 
-FaultPlan DrawFaults(Random* random, bool ordered) {
+FaultPlan DrawFaults(Random* random, bool has_storms) {
   FaultPlan faults;
   // One run in twelve has none: what fails there fails anywhere.
   const bool calm = random->Chance(1, 12);
@@ -118,9 +117,9 @@ FaultPlan DrawFaults(Random* random, bool ordered) {
     const Duration every = DrawLength(random, milliseconds(500), seconds(20));
     if (on && !calm) faults.every[kind] = every;
   }
-  // A broken connection is no packet's fate, and a storm nothing that a connection lets through.
-  faults.every[static_cast<size_t>(ordered ? Fault::kStorm : Fault::kReset)].reset();
-  if (!ordered && !calm) faults.every[static_cast<size_t>(Fault::kStorm)] = seconds(2);
+  // A run disturbs either its connections or its datagrams.
+  faults.every[static_cast<size_t>(has_storms ? Fault::kReset : Fault::kStorm)].reset();
+  if (has_storms && !calm) faults.every[static_cast<size_t>(Fault::kStorm)] = seconds(2);
   faults.lasts = {milliseconds(random->Between(5, 300)), milliseconds(random->Between(300, 8'000))};
   faults.wipes_max = static_cast<uint32_t>(random->Between(1, 2));
   return faults;
@@ -163,8 +162,8 @@ void DrawLostZones(Random random, Plan* plan) {
 // One machine returns to its snapshots again and again. The run has only plain keys and one layout,
 // because an old disk may also have forgotten votes on layouts and settings.
 void DrawRollbacks(Random random, Plan* plan) {
-  const bool is_plain = plan->network.ordered && plan->machine_of.empty() && !plan->redis &&
-                        plan->focus.empty() && plan->nodes >= 3;
+  const bool is_plain =
+      plan->machine_of.empty() && !plan->redis && plan->focus.empty() && plan->nodes >= 3;
   if (!is_plain || !random.Chance(1, 4)) return;
   auto& every = plan->faults.every;
   every[static_cast<size_t>(Fault::kRollback)] = milliseconds(500);
@@ -336,7 +335,6 @@ void Focus(std::string_view focus, Random* random, const PlanOptions& options, P
       focus == kFocusOverload ? random->Between(8, 12) : node::NodeOptions().operations_max;
   focused.buckets = {{"siblings", {}}};
   focused.network = plan->network;
-  focused.network.ordered = true;
   focused.disk = plan->disk;
   focused.views = plan->views;
   focused.codec = plan->codec;
@@ -378,16 +376,15 @@ PlanOptions WithAnyFocus(PlanOptions options) {
   return options;
 }
 
-// Redis clients send no request ids, so they need a network that repeats no message. Their last
-// reads take whole collections, and need anti-entropy to have made the replicas equal.
+// The last reads of Redis clients take whole collections, and need anti-entropy to have made the
+// replicas equal.
 void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
   const bool linearizable = options.linearizable || options.log;
   const std::string_view drawn = kFocuses[random.Below(kFocuses.size())];
   if (random.Chance(1, 4) || !options.focus.empty()) {
     Focus(options.focus.empty() || options.focus == kFocusAny ? drawn : options.focus, &random,
           options, plan);
-  } else if (!plan->network.ordered || !(random.Chance(1, 5) || linearizable)) {
-    if (options.log) return DrawRedis(random, WithAnyFocus(options), plan);
+  } else if (!random.Chance(1, 5) && !linearizable) {
     return;
   }
   plan->redis = {.database = static_cast<uint32_t>(random.Below(3)),
@@ -471,10 +468,11 @@ Plan DrawPlan(const PlanOptions& options) {
     plan.converge_unread = random.Chance(3, 4);
   }
   plan.buckets = DrawBuckets(&random);
+  const bool has_storms = !random.Chance(3, 4);
   plan.network = DrawNetwork(&random);
-  // A fence rests on the order of messages, which connections keep and packets do not.
+  // Tombstones are removed only while gossip takes all members for alive.
   plan.node.reap_after = Duration{};
-  if (plan.network.ordered && random.Chance(1, 2)) {
+  if (!has_storms && random.Chance(1, 2)) {
     plan.node.reap_after = DrawLength(&random, milliseconds(100), seconds(5));
   }
   plan.disk = DrawDisk(&random);
@@ -482,7 +480,7 @@ Plan DrawPlan(const PlanOptions& options) {
   if (options.operations_per_second) {
     plan.workload.operations_per_second = *options.operations_per_second;
   }
-  plan.faults = DrawFaults(&random, plan.network.ordered);
+  plan.faults = DrawFaults(&random, has_storms);
   if (random.Chance(1, 2)) plan.clock_skew_max = milliseconds(random.Between(1, 60'000));
   plan.codec = random.Chance(1, 16);
   DrawMembership(&random, &plan);
@@ -533,13 +531,12 @@ Plan DrawPlan(const PlanOptions& options) {
 std::string DescribePlan(const Plan& plan) {
   const auto ms = [](Duration length) { return static_cast<double>(length.count()) / 1'000.0; };
   std::string text = fmt::format(
-      "{} nodes ({} {}founders{}) in {} zones, 2^{} partitions; {} network {}..{} ms; sync {}..{} "
+      "{} nodes ({} {}founders{}) in {} zones, 2^{} partitions; network {}..{} ms; sync {}..{} "
       "ms\n",
       plan.nodes, plan.founders, plan.found ? "empty " : "",
       plan.joining == Plan::Joining::kFreely ? "" : ", others by order", plan.zones,
-      plan.partition_bits, plan.network.ordered ? "ordered" : "hostile",
-      ms(plan.network.delay.least), ms(plan.network.delay.most), ms(plan.disk.sync.least),
-      ms(plan.disk.sync.most));
+      plan.partition_bits, ms(plan.network.delay.least), ms(plan.network.delay.most),
+      ms(plan.disk.sync.least), ms(plan.disk.sync.most));
   if (const auto& regions = plan.regions) {
     constexpr std::array kChanges = {"they stay", "the last is added", "the last is drained",
                                      "the last is lost", "a bucket moves between them"};

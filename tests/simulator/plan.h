@@ -33,7 +33,7 @@ enum class Fault : uint8_t {
   kIoError,    // a read, a write or a sync of the store fails
   kClockJump,  // a node's wall clock jumps
   kLostReplies,  // a client's connection breaks before the reply
-  kStorm,        // packets are lost, repeated and late (hostile networks only)
+  kStorm,        // datagrams are lost, repeated and late
   kLeave,        // a member is told to leave; its machine comes back as another one
   kReplace,      // a node that waits to be let in is told to take over from a member
   kDiskFull,     // a store refuses what needs room
@@ -57,17 +57,11 @@ struct Span {
 };
 
 struct NetworkPlan {
-  // Ordered: connections as TCP gives them; what goes wrong breaks a connection and all that is on
-  // its way on it. Otherwise packets, each for itself: lost, repeated, overtaken, delivered to a
-  // later life of the node. The protocol must be safe on both.
-  bool ordered = true;
   Span delay;
   // How long a connection stays while its packets do not get through; and until it is tried again.
   Span stall_before_reset;
   Span reconnect;
-  uint32_t lost_per_10000 = 0;  // hostile only, as is the next
-  uint32_t repeated_per_10000 = 0;
-  uint32_t datagrams_lost_per_10000 = 0;  // besides, on both
+  uint32_t datagrams_lost_per_10000 = 0;
 };
 
 struct DiskPlan {

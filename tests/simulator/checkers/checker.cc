@@ -237,7 +237,7 @@ void Checker::Ended(uint64_t number) {
     return;
   }
   operation.refused = !operation.done && !operation.open_outcomes;
-  if (operation.refused && !operation.writes.empty() && plan_.network.ordered) {
+  if (operation.refused && !operation.writes.empty()) {
     Fail(fmt::format("{}: reported as not done, and applied as {}", Name(number),
                      Describe(keys_[operation.key.value].writes[operation.writes[0]].dot)));
   }
@@ -277,7 +277,7 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
       operation.value_bytes != sibling.value.size()) {
     return Fail(fmt::format("n{} stored the value of {} elsewhere", at.value, Name(*number)));
   }
-  if (operation.must_fail || (operation.refused && plan_.network.ordered)) {
+  if (operation.must_fail || operation.refused) {
     Fail(fmt::format("{}: reported as not done, and then applied as {}", Name(*number),
                      Describe(sibling.dot)));
   }
@@ -328,14 +328,14 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
   if (sibling.expires_at != lattice::Sibling::kNever) key.expiring.push_back(index);
 
   operation.writes.push_back(index);
-  // Packets that are repeated ask more often than clients do, and a small memory forgets who asked.
+  // A small memory forgets who asked.
   const bool remembers = plan_.node.recent_requests_max == node::NodeOptions{}.recent_requests_max;
   const std::pair coordinator(at, life);
   if (remembers &&
       std::ranges::find(operation.coordinators, coordinator) != operation.coordinators.end()) {
     Fail(fmt::format("{}: n{} made two dots of it", Name(*number), at.value));
   }
-  if (remembers && plan_.network.ordered && operation.writes.size() > operation.attempts) {
+  if (remembers && operation.writes.size() > operation.attempts) {
     Fail(fmt::format("{}: {} dots of {} attempts", Name(*number), operation.writes.size(),
                      operation.attempts));
   }

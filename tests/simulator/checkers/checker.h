@@ -42,9 +42,7 @@
 //   The last writer wins.        An `lww` read shows the greatest (time, dot) of what it has seen.
 //   A context is honest.         A write's reply does not claim to have seen what its client has
 //                                not.
-//   Not done means not done.     A write whose every attempt was refused is never applied. (Not
-//                                where packets are repeated: a second copy of what one node hands
-//                                to another comes when the first was refused. TCP makes none.)
+//   Not done means not done.     A write whose every attempt was refused is never applied.
 //   Done means done.             A write acknowledged was applied, by as many as asked for.
 //   Copies count by machine.     A put is acknowledged when it is on w machines, or on a majority
 //                                of those that its key's owners run on.

@@ -17,8 +17,7 @@ constexpr std::string_view kClaimPrefix = "claim";
 
 }  // namespace
 
-ClaimJudge::ClaimJudge(const Plan& plan)
-    : repeats_(!plan.network.ordered), random_(plan.seed ^ 0x636c6169) {}
+ClaimJudge::ClaimJudge(const Plan& plan) : random_(plan.seed ^ 0x636c6169) {}
 
 bool ClaimJudge::Names(std::string_view key) {
   const auto named = storage::DecodeKey(key);
@@ -66,7 +65,7 @@ std::string ClaimJudge::Answered(uint64_t ticket, const wire::ClientReply& reply
   Asked& asked = found.mapped();
   Key& key = keys_[asked.read.key];
   if (reply.error) {
-    if (asked.ends_key && !repeats_ && reply.error->code == Code::kConflict) --key.ended;
+    if (asked.ends_key && reply.error->code == Code::kConflict) --key.ended;
     return {};
   }
   if (!asked.writes) {

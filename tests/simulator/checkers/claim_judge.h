@@ -52,7 +52,6 @@ class ClaimJudge {
     uint64_t ended = 0;    // at the most
   };
 
-  const bool repeats_;  // a message may come twice, so a refused write may be done all the same
   Random random_;
   uint64_t next_ = kTickets;
   std::deque<Read> reads_;

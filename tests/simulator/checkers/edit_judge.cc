@@ -40,7 +40,7 @@ bool IsCalm(const Plan& plan) {
   // What a first owner has no room for goes to another one, and then two act.
   const bool crowded =
       plan.transactions && plan.node.operations_max < node::NodeOptions().operations_max;
-  return plan.network.ordered && !plan.MembersChange() && !crowded &&
+  return !plan.MembersChange() && !crowded &&
          std::ranges::none_of(plan.faults.every,
                               [](const auto& every) { return every.has_value(); });
 }
@@ -49,7 +49,6 @@ bool IsCalm(const Plan& plan) {
 
 EditJudge::EditJudge(const Plan& plan)
     : calm_(IsCalm(plan)),
-      repeats_(!plan.network.ordered),
       remembers_(plan.node.recent_requests_max == node::NodeOptions().recent_requests_max),
       strict_(plan.seed % 3 != 0 && !plan.MembersChange() && !plan.replicas_change),
       crowded_(plan.seed % 7 < 4),
@@ -188,18 +187,6 @@ EditJudge::Ask EditJudge::DrawEarlyCount() {
               .action = wire::GetAction{.words = PackWords(words)}}};
 }
 
-void EditJudge::NoteSent(NodeIndex from, const wire::ForwardReply& sent) {
-  const wire::ClientReply& reply = sent.reply;
-  if (!repeats_ || reply.id.client != kTickets) return;
-  const auto edit = edits_.find(kTickets + reply.id.sequence - 1);
-  if (edit == edits_.end()) return;
-  if (reply.error && reply.error->code != Code::kUnknownOutcome) {
-    edit->second.refusals.emplace(from, sent.op);
-  } else if (edit->second.refusals.erase({from, sent.op}) > 0) {
-    ++edit->second.copies_run;
-  }
-}
-
 std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& reply,
                                      VirtualTime now) {
   if (ticket == count_ticket_ && !reply.error)
@@ -214,8 +201,7 @@ std::string_view EditJudge::Answered(uint64_t ticket, const wire::ClientReply& r
     edit->second.done_at = now;
     edit->second.shown = value && edit->second.paid == 0 ? value->number : 0;
     if (!edit->second.removes && type_ != types::Type::kStream) return edit->second.member;
-  } else if (reply.error->code != Code::kUnknownOutcome && !calm_ && !repeats_) {
-    // On a network that repeats messages, one that was refused may be done later.
+  } else if (reply.error->code != Code::kUnknownOutcome && !calm_) {
     edits_.erase(edit);
   }
   return {};
@@ -275,14 +261,12 @@ std::string EditJudge::CheckSum(std::string_view record, int64_t Edit::* part, i
   int64_t most = 0;
   for (const auto& [ticket, edit] : edits_) {
     least += edit.done ? edit.*part : 0;
-    most += edit.*part * (1 + edit.copies_run);
+    most += edit.*part;
   }
   const std::string shown = Look(record, {"GET"});
   const auto text = types::ReplyReader(shown).Next();
   const int64_t sum = text ? sign * types::ParseInteger(text->text).value_or(0) : 0;
-  // A repeated packet is a new transaction to a node whose tiny memory has dropped the first.
-  const bool may_repeat = part == &Edit::paid && repeats_ && !remembers_;
-  if ((sum <= most || may_repeat) && (!kept || sum >= least)) return {};
+  if (sum <= most && (!kept || sum >= least)) return {};
   return fmt::format(
       "a number has changed by {}, of {} that were acknowledged and {} that were asked for", sum,
       least, most);
@@ -301,7 +285,7 @@ std::string EditJudge::CheckSet(std::string_view record, bool kept) const {
   for (const auto& [ticket, edit] : edits_) {
     if (!edit.removes) continue;
     acknowledged.erase(edit.member);
-    if (edit.done && edit.shown == 1 && !repeats_) removed.insert(edit.member);
+    if (edit.done && edit.shown == 1) removed.insert(edit.member);
   }
   std::vector<std::string_view> words = {"SMEMBERS"};
   if (type_ == types::Type::kSortedSet) words = {"ZRANGE", "0", "-1"};

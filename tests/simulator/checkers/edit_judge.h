@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -59,9 +58,6 @@ class EditJudge {
   Ask DrawEarlyCount();
   // Nobody has taken it.
   void Refused(uint64_t ticket) { edits_.erase(ticket); }
-  // Where the network repeats packets, a node may refuse a forwarded edit and then run its copy,
-  // although the sender has gone to another node. Such an edit may count once more.
-  void NoteSent(NodeIndex from, const wire::ForwardReply& sent);
   // The member whose addition to a set is acknowledged by this; empty: none.
   std::string_view Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now);
   // The record keys under which it may lie.
@@ -89,9 +85,7 @@ class EditJudge {
     VirtualTime asked_at;
     bool done = false;  // or nobody knows
     VirtualTime done_at = {};
-    int64_t shown = 0;                                       // the number after it
-    std::set<std::pair<NodeIndex, uint64_t>> refusals = {};  // by node, of the sender's operation
-    int64_t copies_run = 0;                                  // after one of those
+    int64_t shown = 0;  // the number after it
   };
 
   std::string NewMember(uint64_t number) const;
@@ -106,7 +100,6 @@ class EditJudge {
   std::string bucket_;
   std::array<std::string, kKeys> keys_;
   bool calm_ = false;
-  bool repeats_ = false;
   bool remembers_ = false;  // nodes keep as many request ids as they do by default
   bool strict_ = false;
   bool crowded_ = false;  // members share chunks, as those of a large set do

@@ -20,7 +20,7 @@ void RefusalChecker::Submitted(const wire::ClientRequest& request) {
   const bool overwrites =
       put->context.empty() && bucket->properties.conflict == node::Conflict::kLastWriter;
   if (overwrites || request.quorum.pw.value_or(bucket->properties.pw) > 0 ||
-      !plan_.machine_of.empty() || !plan_.network.ordered) {
+      !plan_.machine_of.empty()) {
     return;
   }
   submissions_.emplace(Hash64(put->value), Submission{.request = request.id, .at = world_.now});

@@ -28,7 +28,7 @@ uint64_t NumberIn(std::string_view text) {
 }  // namespace
 
 RegisterJudge::RegisterJudge(const Plan& plan)
-    : repeats_(!plan.network.ordered), random_(plan.seed ^ 0x72656773), numbers_(kRegisters) {
+    : random_(plan.seed ^ 0x72656773), numbers_(kRegisters) {
   for (size_t i = 0; i < kRegisters; ++i) {
     const std::string name = RegisterName(i);
     const std::string bucket(kRegisterBucket);
@@ -147,7 +147,7 @@ std::string RegisterJudge::Check(uint64_t ticket, const Asked& asked, uint64_t s
     const auto [other, fresh] = number.made.emplace(shows, change);
     if (!fresh && other->second != change) return wrong("so has", other->second);
   }
-  if (!repeats_ && shows > number.begun) return wrong("so many changes were begun:", number.begun);
+  if (shows > number.begun) return wrong("so many changes were begun:", number.begun);
   // What had been shown when this was asked for.
   const auto later = number.shown.upper_bound(asked.at);
   const uint64_t before = later == number.shown.begin() ? 0 : std::prev(later)->second;
@@ -167,7 +167,7 @@ std::string RegisterJudge::CheckFinal(size_t key, std::string_view record, bool 
   const uint64_t is = text ? NumberIn(text->text) : 0;
   const Number& number = numbers_[key];
   const uint64_t most = number.shown.empty() ? 0 : number.shown.rbegin()->second;
-  if (!repeats_ && is > number.begun) {
+  if (is > number.begun) {
     return fmt::format("{} is {} in the end, and {} changes may have been made", RegisterName(key),
                        is, number.begun);
   }

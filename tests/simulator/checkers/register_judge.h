@@ -72,7 +72,6 @@ class RegisterJudge {
   std::optional<Ask> DrawRepeated(VirtualTime now);
   std::string Check(uint64_t ticket, const Asked& asked, uint64_t shows, VirtualTime now);
 
-  const bool repeats_;  // a message may come twice, and so may a change
   Random random_;
   std::vector<std::string> keys_;
   std::vector<Number> numbers_;

@@ -23,7 +23,7 @@ class SessionJudge {
  public:
   explicit SessionJudge(const Plan& plan);
 
-  // Not where one of so few copies may be lost, or a message come twice, and with it a write.
+  // Not where one of so few copies may be lost.
   static bool MayWatch(const Plan& plan);
   static bool IsMine(uint64_t ticket) { return (ticket & kTickets) != 0 && ticket < 2 * kTickets; }
 

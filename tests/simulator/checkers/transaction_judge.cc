@@ -46,8 +46,7 @@ return seen)";
 
 }  // namespace
 
-TransactionJudge::TransactionJudge(const Plan& plan)
-    : repeats_(!plan.network.ordered), random_(plan.seed ^ 0x74786e73) {
+TransactionJudge::TransactionJudge(const Plan& plan) : random_(plan.seed ^ 0x74786e73) {
   for (size_t i = 0; i < kKeys; ++i) {
     const std::string bucket(kRegisterBucket);
     keys_.push_back(
@@ -136,7 +135,7 @@ std::string TransactionJudge::Answered(uint64_t ticket, const wire::ClientReply&
                          reply.error->text);
     }
     has_failed_since_ |= !transaction.writes.empty();
-    transaction.refused = reply.error->code != Code::kUnknownOutcome && !repeats_;
+    transaction.refused = reply.error->code != Code::kUnknownOutcome;
     return {};
   }
   transaction.done = true;

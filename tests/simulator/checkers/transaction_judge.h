@@ -76,7 +76,6 @@ class TransactionJudge {
   std::string CheckKey(size_t key, const Order& order, bool kept) const;
   std::string CheckOneOrder(const std::vector<Order>& orders) const;
 
-  const bool repeats_;
   Random random_;
   std::vector<std::string> keys_;
   Holds of_minority_;

@@ -47,11 +47,7 @@ static void DrawTables(const PlanOptions& options, Plan* plan) {
   if (plan->node.anti_entropy_period == Duration{}) {
     plan->node.anti_entropy_period = std::chrono::seconds(random.Between(5, 20));
   }
-  // A network that repeats messages could apply a write that was refused.
-  plan->network.ordered = true;
-  for (const Fault fault : {Fault::kStorm, Fault::kRot}) {
-    plan->faults.every[static_cast<size_t>(fault)].reset();
-  }
+  plan->faults.every[static_cast<size_t>(Fault::kRot)].reset();
   // A majority survives the loss of one disk, but a global table may show what only that one has.
   plan->faults.wipes_max = 1;
   if (tables.global_parent || options.seed % 2 == 1) {

@@ -19,8 +19,7 @@ constexpr NodeIndex kNodeB{1};
 
 class NetworkTest : public ::testing::Test, public NetworkListener {
  protected:
-  void Make(bool ordered, NetworkPlan plan = {}) {
-    plan.ordered = ordered;
+  void Make(NetworkPlan plan = {}) {
     plan.delay = {milliseconds(1), milliseconds(20)};
     plan.stall_before_reset = {seconds(1), seconds(1)};
     plan.reconnect = {milliseconds(50), milliseconds(50)};
@@ -66,7 +65,7 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
 };
 
 TEST_F(NetworkTest, PacketLossStallsAConnectionAndLosesOnlyDatagrams) {
-  Make(true);
+  Make();
   Pass(seconds(1));
   network_->Lose(kNodeA, kNodeB, 1000);
   Send(1, 10);
@@ -79,7 +78,7 @@ TEST_F(NetworkTest, PacketLossStallsAConnectionAndLosesOnlyDatagrams) {
 }
 
 TEST_F(NetworkTest, AConnectionKeepsTheOrder) {
-  Make(true);
+  Make();
   Pass(seconds(1));
   Send(1, 100);
   Pass(seconds(1));
@@ -87,7 +86,7 @@ TEST_F(NetworkTest, AConnectionKeepsTheOrder) {
 }
 
 TEST_F(NetworkTest, ACutHoldsWhatWasSentUntilItIsMended) {
-  Make(true);
+  Make();
   Pass(seconds(1));
   network_->Cut(kNodeA, kNodeB);
   Send(1, 10);
@@ -100,7 +99,7 @@ TEST_F(NetworkTest, ACutHoldsWhatWasSentUntilItIsMended) {
 }
 
 TEST_F(NetworkTest, ALongCutBreaksTheConnectionAndBothEndsHear) {
-  Make(true);
+  Make();
   Pass(seconds(1));
   heard_.clear();
   network_->Cut(kNodeA, kNodeB);
@@ -116,7 +115,7 @@ TEST_F(NetworkTest, ALongCutBreaksTheConnectionAndBothEndsHear) {
 }
 
 TEST_F(NetworkTest, NothingOutlivesAProcessOnAConnection) {
-  Make(true);
+  Make();
   Pass(seconds(1));
   Send(1, 10);
   network_->ProcessDown(kNodeB, false);
@@ -125,26 +124,19 @@ TEST_F(NetworkTest, NothingOutlivesAProcessOnAConnection) {
   EXPECT_TRUE(arrived_.empty());
 }
 
-TEST_F(NetworkTest, PacketsAreOvertakenRepeatedAndLost) {
-  Make(false, {.lost_per_10000 = 1'000, .repeated_per_10000 = 1'000});
-  Send(1, 1'000);
-  Pass(seconds(10));
-  EXPECT_FALSE(std::ranges::is_sorted(arrived_));
-  EXPECT_GT(network_->lost(), 50u);
-  EXPECT_GT(arrived_.size() + network_->lost(), 1'050u) << "some came twice";
-}
-
-TEST_F(NetworkTest, PacketsReachALaterLife) {
-  Make(false);
-  Send(1, 10);
-  network_->ProcessDown(kNodeB, false);
-  network_->ProcessUp(kNodeB);
+TEST_F(NetworkTest, AStormRepeatsDatagramsAndNoMessage) {
+  Make();
   Pass(seconds(1));
-  EXPECT_EQ(arrived_.size(), 10u);
+  network_->Storm(/*lost_per_10000=*/0, /*repeated_per_10000=*/10'000, milliseconds(500));
+  Send(1, 100);
+  network_->SendDatagram(kNodeA, kNodeB, "news");
+  Pass(seconds(1));
+  EXPECT_EQ(arrived_, UpTo(100));
+  EXPECT_EQ(datagrams_.size(), 2U);
 }
 
-TEST_F(NetworkTest, DatagramsGoByThemselvesOnAnyNetwork) {
-  Make(true, {.datagrams_lost_per_10000 = 5'000});
+TEST_F(NetworkTest, DatagramsGoByThemselves) {
+  Make({.datagrams_lost_per_10000 = 5'000});
   for (int i = 0; i < 1'000; ++i) network_->SendDatagram(kNodeA, kNodeB, "news");
   Pass(seconds(1));
   EXPECT_GT(datagrams_.size(), 400u);

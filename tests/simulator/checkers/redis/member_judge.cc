@@ -44,8 +44,6 @@ class MemberJudge final : public RedisJudge {
   }
 
   void Check() override {
-    // A network that repeats messages can deliver a removal again after the addition.
-    if (!context_.plan().network.ordered) return;
     if (!present_.empty()) {
       context_.Violated(Rule::kAdditions,
                         fmt::format("{} is missing after an acknowledged ZADD", present_.front()));
