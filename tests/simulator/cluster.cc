@@ -82,6 +82,8 @@ Cluster::Cluster(const RunOptions& options)
     checker_.SetCopiesNow(
         [this](KeyIndex key, std::span<const lattice::Dot> dots) { return CopiesOf(key, dots); });
   }
+  checker_.SetLayouts({.oldest_in_use = std::bind_front(&Cluster::OldestLayoutInUse, this),
+                       .has_moved_since = std::bind_front(&Cluster::HasMovedSince, this)});
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
   const auto fail = [this](std::string what) {
@@ -282,6 +284,29 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
     if (rewinds_) rewinds_->Reaped(key, tombstone);
     checker_.Reaped(key, tombstone);
   }
+}
+
+uint64_t Cluster::OldestLayoutInUse() const {
+  uint64_t oldest = layouts_.empty() ? 0 : layouts_.rbegin()->first;
+  for (const auto& node : nodes_) oldest = std::min(oldest, node->oldest_layout().value_or(oldest));
+  return oldest;
+}
+
+bool Cluster::HasMovedSince(KeyIndex key, uint64_t version) const {
+  const SimKey& named = keys_[key.value];
+  const BucketPlan& bucket = plan_.buckets[named.bucket];
+  const uint8_t n = bucket.moves ? plan_.ReplicasMost() : bucket.properties.n;
+  const ring::Token token{storage::TokenOfKey(named.encoded)};
+  std::set<std::vector<NodeId>> lists;
+  for (auto each = layouts_.lower_bound(version); each != layouts_.end(); ++each) {
+    const ring::Layout& layout = each->second;
+    std::vector<NodeId> list;
+    for (const ring::MemberIndex replica : layout.PreferenceList(layout.PartitionOf(token), n)) {
+      list.push_back(layout.member(replica).id);
+    }
+    lists.insert(std::move(list));
+  }
+  return lists.size() > 1;
 }
 
 void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {
@@ -548,8 +573,7 @@ bool Cluster::MayLose(NodeIndex lost) const {
   if (staying.size() < 3 && std::ranges::any_of(newest->members(), &ring::Member::leaving)) {
     return false;
   }
-  // Without the lost ones, those that know must be a majority still.
-  if (knowing.size() <= cores.size() + newest->members().size() / 2) return false;
+  // Without the lost one, the machines that know must be a majority still.
   for (const NodeId core : cores) knowing.erase(core);
   return cluster::Decided{.newest = *newest}.IsQuorum(knowing);
 }

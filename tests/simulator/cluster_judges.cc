@@ -159,7 +159,6 @@ void Cluster::CountCheckedRules(std::map<std::string, uint64_t>* counters) const
   count("registers are kept", plan_.registers, keeps_writes);
   count("transactions are kept", plan_.transactions, keeps_writes);
   count("sessions do not go back", plan_.focus.empty(), SessionJudge::MayWatch(plan_));
-  count("absence needs a primary replica", true, !plan_.MembersChange());
   count("writes on W nodes are acknowledged", true, plan_.machine_of.empty());
 }
 

@@ -155,6 +155,9 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // Lets nodes in that wait, some of them, or all.
   void LetIn(bool all);
   void CheckSuccession(const ring::Layout& before, const ring::Layout& after);
+  // As in Checker::Layouts.
+  uint64_t OldestLayoutInUse() const;
+  bool HasMovedSince(KeyIndex key, uint64_t version) const;
   Checker::Copies CopiesOf(KeyIndex key, std::span<const lattice::Dot> dots) const;
   // If this node is the first to know of a decision: a majority of the machines has accepted it.
   void CheckVotes(NodeIndex at);

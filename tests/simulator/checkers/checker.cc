@@ -90,6 +90,13 @@ uint64_t Checker::LossesOf(KeyIndex key, uint8_t n) const {
   return losses;
 }
 
+bool Checker::MeetsMove(const Operation& operation) const {
+  if (!layouts_) return false;
+  // A node may have restarted with older layouts meanwhile.
+  const uint64_t oldest = std::min(operation.oldest_layout, layouts_->oldest_in_use());
+  return layouts_->has_moved_since(operation.key, oldest);
+}
+
 uint64_t Checker::AllLossesOf(KeyIndex key) const {
   uint64_t losses = 0;
   for (uint8_t node = 0; node < plan_.nodes; ++node) losses += LossesAt(key, NodeIndex{node});
@@ -137,6 +144,7 @@ void Checker::Invoked(uint64_t number, KeyIndex key, const wire::ClientRequest& 
   operation.key = key;
   operation.at = ++clock_;
   operation.time = world_->now;
+  if (layouts_) operation.oldest_layout = layouts_->oldest_in_use();
   operation.must_fail = must_fail;
   if (must_fail) return;
 
@@ -216,7 +224,7 @@ void Checker::Answered(uint64_t number, const wire::ClientReply& reply) {
   }
   const uint8_t owners = operation.kind == Kind::kGet ? operation.quorum.pr : operation.quorum.pw;
   // While lists change a reply counts where fewest are behind it.
-  const bool too_few = reply.primaries < owners && !plan_.MembersChange();
+  const bool too_few = reply.primaries < owners && !MeetsMove(operation);
   if (too_few || reply.primaries > reply.answered) {
     return Fail(fmt::format("{}: {} of the {} that answered are primary replicas, where {} must be",
                             Name(number), reply.primaries, reply.answered, owners));

@@ -37,7 +37,7 @@
 //                                primary. It has removed every value that a read with as many
 //                                primary replicas would have had to see.
 //   Absence is an owner's word.  Who stands in knows nothing of what it never saw, and does not say
-//                                that it is not there. (Not where members change: then an owner by
+//                                that it is not there. (Not while the key moves: then an owner by
 //                                one layout may speak for those by another.)
 //   The last writer wins.        An `lww` read shows the greatest (time, dot) of what it has seen.
 //   A context is honest.         A write's reply does not claim to have seen what its client has
@@ -138,6 +138,13 @@ class Checker {
   };
   using CopiesNow = std::function<Copies(KeyIndex key, std::span<const lattice::Dot> dots)>;
   void SetCopiesNow(CopiesNow copies_now) { copies_now_ = std::move(copies_now); }
+  // Without these, no key moves.
+  struct Layouts {
+    std::function<uint64_t()> oldest_in_use;  // by any node
+    // Whether the key has other replicas by any later layout than by this one.
+    std::function<bool(KeyIndex key, uint64_t version)> has_moved_since;
+  };
+  void SetLayouts(Layouts layouts) { layouts_ = std::move(layouts); }
   // Hears of each acknowledged write or delete, which has replaced all of `context` but `own`.
   using WriteObserver =
       std::function<void(const std::string& key, const lattice::CausalContext& context,
@@ -176,7 +183,8 @@ class Checker {
     WallTime expires_at = lattice::Sibling::kNever;
     uint64_t losses = 0;  // of the key's disks, when it began
     uint64_t all_losses = 0;
-    uint64_t rots = 0;  // of the key's records, when it began
+    uint64_t rots = 0;           // of the key's records, when it began
+    uint64_t oldest_layout = 0;  // in use, when it began
     uint32_t attempts = 0;
     uint32_t value_bytes = 0;
     bool open_outcomes = false;  // some attempt may have had an effect
@@ -238,6 +246,8 @@ class Checker {
   }
   // In how many replicas nobody knows here: a majority of them counts as one of one.
   bool Moves(KeyIndex key) const { return plan_.buckets[sim_keys_[key.value].bucket].moves; }
+  // Whether some node may have placed its key by two lists since it began.
+  bool MeetsMove(const Operation& operation) const;
   // How many owners are behind a reply, of those that it needs.
   uint8_t OwnersBehind(const Operation& operation, const wire::ClientReply& reply) const;
   bool ShowsAll(const Operation& operation) const;
@@ -278,6 +288,7 @@ class Checker {
   World* const world_;
   const Plan& plan_;
   RottenNow rotten_now_;  // empty: none ever is
+  std::optional<Layouts> layouts_;
   CopiesNow copies_now_;  // empty: they are not counted
   WriteObserver write_observer_;
   const std::vector<SimKey>& sim_keys_;

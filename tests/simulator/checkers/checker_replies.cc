@@ -126,7 +126,7 @@ bool Checker::ShowsAll(const Operation& operation) const {
 void Checker::ReadDone(uint64_t number, Operation* operation, const wire::ClientReply& reply) {
   const auto seen = TokenContext(operation->key, reply.context);
   if (!seen) return Fail(fmt::format("{}: a context that cannot be read", Name(number)));
-  if (seen->empty() && reply.primaries == 0 && !plan_.MembersChange() && !Moves(operation->key)) {
+  if (seen->empty() && reply.primaries == 0 && !Moves(operation->key) && !MeetsMove(*operation)) {
     Fail(fmt::format("{}: reports the key as absent, and no primary replica has said so",
                      Name(number)));
   }

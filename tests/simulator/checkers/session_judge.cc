@@ -14,7 +14,8 @@ SessionJudge::SessionJudge(const Plan& plan) : random_(plan.seed ^ 0x73657373) {
 }
 
 bool SessionJudge::MayWatch(const Plan& plan) {
-  return !plan.MembersChange() && !plan.faults.every[static_cast<size_t>(Fault::kRot)];
+  return !plan.faults.every[static_cast<size_t>(Fault::kWipe)] &&
+         !plan.faults.every[static_cast<size_t>(Fault::kRot)];
 }
 
 void SessionJudge::BeginAnew(Session* session) {

@@ -168,6 +168,7 @@ bool SimNode::Start() {
   node_ = std::make_unique<node::Node>(options, buckets_, member_,
                                        move_bugs_.FirstView(cluster_->View()), *std::move(identity),
                                        random_.Fork());
+  if (cluster_->layouts() != nullptr) oldest_layout_ = cluster_->layouts()->oldest().version();
   node_->NoRoom(disk_full_);
   if (setting_.plan->seed % 2 == 1) node_->SetKeyEvents(&subscriber_);
   node_->SetLocalReader(
@@ -626,6 +627,7 @@ void SimNode::TakeView() {
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
+  if (news.view.layouts) oldest_layout_ = news.view.layouts->oldest().version();
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }

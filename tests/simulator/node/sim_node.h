@@ -162,6 +162,8 @@ class SimNode {
   bool Settled() const;
   // The process copies back records that its disk has lost, and refuses reads of them meanwhile.
   bool IsUnderRepair() const { return node_->health_figures().damaged_ranges > 0; }
+  // The oldest layout by which it routes requests, or last did so; nullopt: it has known none.
+  std::optional<uint64_t> oldest_layout() const { return oldest_layout_; }
   // The node has heard that all members run this version.
   bool KnowsVersions() const {
     return running() && views_.empty() && cluster_->View().common_format == storage::kFormatVersion;
@@ -413,6 +415,7 @@ class SimNode {
   };
   std::deque<News> views_;
   std::deque<cluster::Report> reports_;
+  std::optional<uint64_t> oldest_layout_;
   uint64_t view_ = 0;           // of cluster_->views()
   uint64_t settings_told_ = 0;  // the version by which the last buckets were sent
   bool regions_told_ = false;   // with them
