@@ -41,5 +41,5 @@ eddy_library(eddy_rocks_engine
           rocks/salvage/rocks_reindex.cc rocks/rocks_block_policy.cc rocks/rocks_table_files.cc rocks/space/rocks_level_sizes.cc
           rocks/space/rocks_deletion.cc rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc
           rocks/durable_file.cc rocks/space/rocks_ballast.cc rocks/space/rocks_compactor.cc rocks/space/rocks_purge.cc
-          rocks/space/rocks_undo.cc rocks/space/rocks_obsolete_rows.cc rocks/rocks_patches.cc
+          rocks/space/rocks_undo.cc rocks/space/rocks_obsolete_rows.cc rocks/space/rocks_replaced_rows.cc rocks/rocks_patches.cc
   LINKS eddy_storage RocksDB::rocksdb-shared)

@@ -165,6 +165,11 @@ class Engine {
   [[nodiscard]] virtual Status AskForSalvage() {
     return Fail(Code::kUnsupported, "this engine has no files");
   }
+
+  // The next Write replaces or removes a row of Space::kData that has at least kLargeRowBytes. It
+  // is only advice, for an engine whose scans still pay for such a row.
+  static constexpr size_t kLargeRowBytes = size_t{1} << 20;
+  virtual void NoteReplaced(std::string_view /*key*/, size_t /*bytes*/) {}
 };
 
 }  // namespace eddy::storage

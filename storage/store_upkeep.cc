@@ -59,7 +59,8 @@ TreeKeeper::Changes Store::StagedChanges() const {
   for (const StagedWrite& staged : turn_.all()) {
     const Write& write = staged.write;
     if (write.space != Space::kData) continue;
-    changes.emplace(write.key, write.value ? DigestOf(*write.value) : std::nullopt);
+    changes.emplace(write.key,
+                    staged.digest || !write.value ? staged.digest : DigestOf(*write.value));
   }
   return changes;
 }
@@ -122,6 +123,7 @@ std::optional<WallTime> Store::CountWrite(const StoreVerb& verb, const Stored& b
   const bool is_repair = verb.background && std::holds_alternative<JoinVerb>(verb.action);
   if (is_repair && !ChunkIn(verb.key).empty()) census_.NoteLateChunk(verb.key);
   const size_t bytes = before.outlined ? before.outlined_bytes : before.record.size();
+  if (bytes >= Engine::kLargeRowBytes) engine_->NoteReplaced(verb.key, bytes);
   if (sizes_ != nullptr) sizes_->Note(verb.key, after.size());
   return census_.Change(verb.key, {before.record, bytes}, after);
 }

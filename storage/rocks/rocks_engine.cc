@@ -158,9 +158,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   engine->table_files_ = table_files.get();
   engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
-    engine->compactor_ =
+    auto compactor =
         std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get(),
                                          level_sizer.get(), std::move(ballast));
+    engine->replaced_rows_ = &compactor->replaced_rows();
+    engine->compactor_ = std::move(compactor);
   }
   return engine;
 }
@@ -339,9 +341,22 @@ Status RocksEngine::Scan(Space space, std::string_view from, std::string_view to
 Status RocksEngine::ScanForward(Space space, bool fills_cache, std::string_view from,
                                 std::string_view to, const Visitor& visit) {
   CountNothing();
-  const rocksdb::Status status = scans_.Scan(HandleOf(space), fills_cache, from, to, visit);
+  MeteredVisitor visitor(visit);
+  return EndScan(scans_.Scan(HandleOf(space), fills_cache, from, to, &visitor), visitor);
+}
+
+Status RocksEngine::EndScan(const rocksdb::Status& status, const MeteredVisitor& visitor) {
+  if (const uint64_t bytes = visitor.BytesReadInVain();
+      bytes >= kLargeRowBytes && replaced_rows_ != nullptr) {
+    replaced_rows_->NoteReadInVain(bytes);
+  }
   if (!status.ok()) watch_->OnReadError(ToError(status));
   return ToStatus(status);
+}
+
+void RocksEngine::NoteReplaced(std::string_view key, size_t bytes) {
+  if (replaced_rows_ != nullptr)
+    replaced_rows_->NoteReplaced(key, bytes, ReplacedRows::Clock::now());
 }
 
 Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction direction,
@@ -365,12 +380,10 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
   options.iterate_lower_bound = &begin;
   if (!to.empty()) options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
+  MeteredVisitor visitor(visit);
   ascends ? row->Seek(begin) : row->SeekToLast();
-  while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
-    ascends ? row->Next() : row->Prev();
-  }
-  if (!row->status().ok()) watch_->OnReadError(ToError(row->status()));
-  return ToStatus(row->status());
+  while (visitor.Visit(*row)) ascends ? row->Next() : row->Prev();
+  return EndScan(row->status(), visitor);
 }
 
 // The cache evicts blocks that were read only once first, so a long scan leaves the hot ones there.
@@ -391,18 +404,14 @@ Status RocksEngine::BrowseEach(const BucketRows& wanted, const NextRange& next_r
   };
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
+  MeteredVisitor visitor(visit);
   for (; range; range = next_range()) {
     end = ToSlice(range->to);  // RocksDB reads the bound anew at each seek
     row->Seek(ToSlice(range->from));
-    while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
-      row->Next();
-    }
-    if (!row->status().ok()) {
-      watch_->OnReadError(ToError(row->status()));
-      return ToStatus(row->status());
-    }
+    while (visitor.Visit(*row)) row->Next();
+    if (!row->status().ok()) break;
   }
-  return {};
+  return EndScan(row->status(), visitor);
 }
 
 Status RocksEngine::DropUndoPages(uint64_t last_tick, bool exactly) {

@@ -23,6 +23,7 @@
 #include "storage/rocks/rocks_pacer.h"
 #include "storage/rocks/rocks_scan_iterators.h"
 #include "storage/rocks/salvage/rocks_recovery.h"
+#include "storage/rocks/space/rocks_replaced_rows.h"
 #include "storage/rocks/space/rocks_undo.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 
@@ -86,6 +87,7 @@ class RocksEngine final : public Engine {
   EngineHealth Health() override;
   bool NearsStall() override;
   Status AskForSalvage() override;
+  void NoteReplaced(std::string_view key, size_t bytes) override;
 
   // Makes `directory`, which must not exist and must be on the same file system, a copy of all that
   // was written when the call began, for OpenToRead. Its tables are hard links, which take no room
@@ -116,6 +118,7 @@ class RocksEngine final : public Engine {
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
   Status ScanForward(Space space, bool fills_cache, std::string_view from, std::string_view to,
                      const Visitor& visit);
+  [[nodiscard]] Status EndScan(const rocksdb::Status& status, const MeteredVisitor& visitor);
   // For a row that is not in the block cache. It never fails, but says kNotCached.
   Presence GetFromPageCache(Space space, std::string_view key, std::string* value);
 
@@ -138,6 +141,7 @@ class RocksEngine final : public Engine {
 
   size_t cache_bytes_ = 0;  // its full size, once it has been shrunk
   int page_cache_reads_left_ = 0;
+  ReplacedRows* replaced_rows_ = nullptr;  // of compactor_
 
   rocksdb::WriteBatch batch_;  // scratch
   std::vector<rocksdb::Slice> data_keys_;

@@ -1,5 +1,6 @@
 #include "storage/rocks/rocks_scan_iterators.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -16,9 +17,28 @@ constexpr uint64_t kExpensiveSeekBytes = uint64_t{256} << 10;
 
 }  // namespace
 
+MeteredVisitor::MeteredVisitor(const Engine::Visitor& visit)
+    : visit_(visit), read_before_(rocksdb::get_iostats_context()->bytes_read) {}
+
+bool MeteredVisitor::Visit(const rocksdb::Iterator& row) {
+  if (!row.Valid()) return false;
+  const std::string_view key = row.key().ToStringView();
+  const std::string_view value = row.value().ToStringView();
+  visited_bytes_ += key.size() + value.size();
+  return visit_(key, value);
+}
+
+uint64_t MeteredVisitor::BytesRead() const {
+  return rocksdb::get_iostats_context()->bytes_read - read_before_;
+}
+
+uint64_t MeteredVisitor::BytesReadInVain() const {
+  return std::max(BytesRead(), visited_bytes_) - visited_bytes_;
+}
+
 rocksdb::Status ScanIterators::Scan(rocksdb::ColumnFamilyHandle* family, bool fills_cache,
                                     std::string_view from, std::string_view to,
-                                    const Engine::Visitor& visit) {
+                                    MeteredVisitor* visitor) {
   const Kind kind{.family = family, .fills_cache = fills_cache, .has_end = !to.empty()};
   std::unique_ptr<Cursor> cursor = Take(kind, from);
   const bool continues = cursor != nullptr && cursor->row->Refresh().ok();
@@ -37,11 +57,10 @@ rocksdb::Status ScanIterators::Scan(rocksdb::ColumnFamilyHandle* family, bool fi
     cursor->row.reset(db_->NewIterator(options, family));
   }
   rocksdb::Iterator& row = *cursor->row;
-  const uint64_t read_before = rocksdb::get_iostats_context()->bytes_read;
+  const uint64_t read_before = visitor->BytesRead();
   row.Seek(cursor->from);
-  const bool was_expensive =
-      rocksdb::get_iostats_context()->bytes_read - read_before >= kExpensiveSeekBytes;
-  while (row.Valid() && visit(row.key().ToStringView(), row.value().ToStringView())) row.Next();
+  const bool was_expensive = visitor->BytesRead() - read_before >= kExpensiveSeekBytes;
+  while (visitor->Visit(row)) row.Next();
   rocksdb::Status status = row.status();
   if (status.ok() && (continues || was_expensive)) Keep(std::move(cursor));
   return status;

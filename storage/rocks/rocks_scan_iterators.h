@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -21,6 +22,23 @@
 
 namespace eddy::storage {
 
+// Shows rows to the visitor of one scan, and compares their size with what its thread reads.
+class MeteredVisitor {
+ public:
+  // Borrows `visit`.
+  explicit MeteredVisitor(const Engine::Visitor& visit);
+
+  // False: there is no row, or the visitor wants no further one.
+  bool Visit(const rocksdb::Iterator& row);
+  uint64_t BytesRead() const;
+  uint64_t BytesReadInVain() const;
+
+ private:
+  const Engine::Visitor& visit_;
+  const uint64_t read_before_;
+  uint64_t visited_bytes_ = 0;
+};
+
 class ScanIterators {
  public:
   // Borrows the database.
@@ -28,7 +46,7 @@ class ScanIterators {
 
   // As Engine::Scan.
   rocksdb::Status Scan(rocksdb::ColumnFamilyHandle* family, bool fills_cache, std::string_view from,
-                       std::string_view to, const Engine::Visitor& visit);
+                       std::string_view to, MeteredVisitor* visitor);
   // Frees the iterators that no pass has used lately. Call it about once a second.
   void DropIdle();
 

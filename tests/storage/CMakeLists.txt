@@ -20,7 +20,7 @@ if(NOT EDDY_SANITIZE MATCHES thread)
     rocks/wal/rocks_log_padding_test.cc rocks/wal/rocks_log_sizes_test.cc rocks/rocks_options_test.cc rocks/rocks_read_ahead_test.cc
     rocks/rocks_warning_log_test.cc
           rocks/salvage/rocks_salvage_test.cc rocks/rocks_table_format_test.cc
-          rocks/rocks_table_files_test.cc rocks/space/rocks_level_sizes_test.cc
+          rocks/rocks_table_files_test.cc rocks/space/rocks_level_sizes_test.cc rocks/space/rocks_replaced_rows_test.cc
     LINKS eddy_rocks_engine eddy_ring
     DEEP RotTest.AWrongByteAnywhereInATableCostsNoMoreThanItsRange LogRotTest.AWrongByteAnywhereInALogIsPutRight)
   target_compile_definitions(io_test PRIVATE EDDY_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")

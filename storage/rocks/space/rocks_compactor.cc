@@ -80,6 +80,7 @@ void RocksCompactor::Run() {
   do {
     WatchSpace();
     if (!recovery_.failing()) level_sizer_.Adjust(db_, families_.Of(Space::kData));
+    if (replaced_rows_.MayBeDue(Clock::now())) DropReplacedRows();
     std::unique_lock lock(mutex_);
     if (!std::exchange(wanted_, false)) continue;
     progress_ = {.running = true};
@@ -147,6 +148,28 @@ void RocksCompactor::SuspendOrResumeCompactions(uint64_t free_bytes) {
   recovery_.ForgetCompactionFailure();
 }
 
+void RocksCompactor::DropReplacedRows() {
+  const auto tables_of_records = [this] {
+    std::vector<rocksdb::LiveFileMetaData> tables = UncheckedTables();
+    std::erase_if(tables, [&](const rocksdb::LiveFileMetaData& table) {
+      return table.column_family_name != families_.Of(Space::kData)->GetName();
+    });
+    return tables;
+  };
+  const std::optional<ReplacedRows::Tokens> tokens = replaced_rows_.TakeDue(tables_of_records());
+  // After a failure the rows stay until the next compaction, which also reports what is wrong.
+  bool goes_on = tokens && RenewSnapshot();
+  for (int round = 0; round < kRoundsOfPassMax && goes_on; ++round) {
+    for (const rocksdb::LiveFileMetaData& table : tables_of_records()) {
+      if (!goes_on || !tokens->MayBeIn(table)) continue;
+      goes_on = Shrink(table.name, RowsToCheck::kLarge).has_value() && !stopping_;
+      checked_.insert(table.name);
+    }
+  }
+  snapshot_.reset();
+  checked_.clear();
+}
+
 Status RocksCompactor::Pass() {
   if (Status renewed = RenewSnapshot(); !renewed) return renewed;
   uint64_t too_large = 0;
@@ -159,7 +182,7 @@ Status RocksCompactor::Pass() {
     const size_t checked_before = checked_.size();
     too_large = 0;
     for (const rocksdb::LiveFileMetaData& table : tables) {
-      const Result<bool> fitted = Shrink(table.name);
+      const Result<bool> fitted = Shrink(table.name, RowsToCheck::kAll);
       if (!fitted) return std::unexpected(fitted.error());
       if (stopping_) return {};
       if (*fitted) {
@@ -240,7 +263,7 @@ std::optional<rocksdb::LiveFileMetaData> RocksCompactor::AwaitTable(const std::s
   return std::nullopt;
 }
 
-Result<bool> RocksCompactor::Shrink(const std::string& name) {
+Result<bool> RocksCompactor::Shrink(const std::string& name, RowsToCheck rows) {
   const std::optional<rocksdb::LiveFileMetaData> table = AwaitTable(name);
   if (!table) return true;
   if (Clock::now() - snapshot_at_ > kSnapshotAgeMax ||
@@ -250,7 +273,7 @@ Result<bool> RocksCompactor::Shrink(const std::string& name) {
   const bool is_data = table->column_family_name == families_.Of(Space::kData)->GetName();
   rocksdb::ColumnFamilyHandle* const family = families_.Of(is_data ? Space::kData : Space::kHints);
   const Result<ObsoleteRows> obsolete =
-      FindObsoleteRows(db_, family, *table, snapshot_->snapshot(), stopping_);
+      FindObsoleteRows(db_, family, *table, snapshot_->snapshot(), rows, stopping_);
   for (;;) {
     // An automatic compaction can remove the table at any time, or move it to another level.
     const std::optional<rocksdb::LiveFileMetaData> current = AwaitTable(name);
@@ -283,6 +306,7 @@ Result<bool> RocksCompactor::Shrink(const std::string& name) {
       if (!gone) freed -= std::min(freed, bytes);
     }
     const std::lock_guard lock(mutex_);
+    if (!progress_.running) return true;
     progress_.bytes_freed += freed;
     ++progress_.files_rewritten;
     return true;

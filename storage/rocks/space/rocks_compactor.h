@@ -1,5 +1,6 @@
 // The compactor for RocksDB. A pass flushes the memtables and then rewrites, one at a time, the
-// tables that hold obsolete rows (storage/rocks/space/rocks_obsolete_rows.h).
+// tables that hold obsolete rows (storage/rocks/space/rocks_obsolete_rows.h). Between passes it
+// does the same for the large rows that ReplacedRows knows, which Progress does not show.
 //
 // Its thread also keeps the engine able to take deletes on a full disk. It releases the ballast
 // (storage/rocks/space/rocks_ballast.h) when nothing else is free. And it suspends automatic
@@ -29,6 +30,7 @@
 #include "storage/rocks/space/rocks_ballast.h"
 #include "storage/rocks/space/rocks_level_sizes.h"
 #include "storage/rocks/space/rocks_obsolete_rows.h"
+#include "storage/rocks/space/rocks_replaced_rows.h"
 
 namespace eddy::storage {
 
@@ -47,6 +49,8 @@ class RocksCompactor final : public Compactor {
   CompactionProgress Progress() const override;
   bool NeedsRemainingSpace() const override { return needs_remaining_space_; }
 
+  ReplacedRows& replaced_rows() { return replaced_rows_; }
+
  private:
   using Clock = std::chrono::steady_clock;
 
@@ -58,6 +62,7 @@ class RocksCompactor final : public Compactor {
   void SuspendOrResumeCompactions(uint64_t free_bytes);
   uint64_t SumOf(const std::string& property) const;
 
+  void DropReplacedRows();
   [[nodiscard]] Status Pass();
   [[nodiscard]] Status Purge();
   [[nodiscard]] Status RenewSnapshot();
@@ -66,7 +71,7 @@ class RocksCompactor final : public Compactor {
   // Its current state, once no compaction uses it; nullopt: it is gone.
   std::optional<rocksdb::LiveFileMetaData> AwaitTable(const std::string& name);
   // False: there is too little free space to rewrite it.
-  [[nodiscard]] Result<bool> Shrink(const std::string& name);
+  [[nodiscard]] Result<bool> Shrink(const std::string& name, RowsToCheck rows);
   void MergeSmallFlushes(rocksdb::ColumnFamilyHandle* family);
 
   const Families& families_;
@@ -83,6 +88,7 @@ class RocksCompactor final : public Compactor {
   Clock::time_point snapshot_at_;
   std::set<std::string> checked_;
 
+  ReplacedRows replaced_rows_;
   std::atomic<bool> needs_remaining_space_ = false;
   std::atomic<bool> stopping_ = false;
 

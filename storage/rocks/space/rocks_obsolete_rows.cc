@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string_view>
 
 #include <rocksdb/sst_file_reader.h>
 
+#include "storage/engine.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_patch.h"
 #include "storage/rocks/rocks_families.h"
@@ -24,12 +26,43 @@ Digest DigestOfTableRow(const rocksdb::Slice& key, const rocksdb::Slice& value) 
           .low = Hash64(key.ToStringView(), digest.low)};
 }
 
-// Moves to the first row at or after `key`. In the last level that is usually the next one.
-void AdvanceIteratorTo(rocksdb::Iterator* row, const rocksdb::Slice& key) {
-  const auto is_behind = [&] { return row->Valid() && row->key().compare(key) < 0; };
-  for (int step = 0; step < 2 && is_behind(); ++step) row->Next();
-  if (is_behind()) row->Seek(key);
-}
+// The rows of a snapshot, for ascending keys. Borrows its arguments.
+class NewestRows {
+ public:
+  NewestRows(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+             const rocksdb::ReadOptions* options, RowsToCheck rows)
+      : db_(db), family_(family), options_(options), rows_(rows) {}
+
+  // Valid until the next call; nullopt: the key has none.
+  Result<std::optional<rocksdb::Slice>> Find(const rocksdb::Slice& key) {
+    if (rows_ == RowsToCheck::kLarge) {
+      found_.Reset();
+      const rocksdb::Status status = db_->Get(*options_, family_, key, &found_);
+      if (status.IsNotFound()) return std::nullopt;
+      if (!status.ok()) return std::unexpected(ToError(status));
+      return rocksdb::Slice(found_.data(), found_.size());
+    }
+    if (row_ == nullptr) {
+      row_.reset(db_->NewIterator(*options_, family_));
+      row_->Seek(key);
+    }
+    // In the last level it is usually the next row.
+    const auto is_behind = [&] { return row_->Valid() && row_->key().compare(key) < 0; };
+    for (int step = 0; step < 2 && is_behind(); ++step) row_->Next();
+    if (is_behind()) row_->Seek(key);
+    if (!row_->status().ok()) return std::unexpected(ToError(row_->status()));
+    if (!row_->Valid() || row_->key() != key) return std::nullopt;
+    return row_->value();
+  }
+
+ private:
+  rocksdb::DB* const db_;
+  rocksdb::ColumnFamilyHandle* const family_;
+  const rocksdb::ReadOptions* const options_;
+  const RowsToCheck rows_;
+  std::unique_ptr<rocksdb::Iterator> row_;
+  rocksdb::PinnableSlice found_;
+};
 
 class ObsoleteRowFilter final : public rocksdb::CompactionFilter {
  public:
@@ -49,7 +82,7 @@ class ObsoleteRowFilter final : public rocksdb::CompactionFilter {
 
 Result<ObsoleteRows> FindObsoleteRows(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
                                       const rocksdb::SstFileMetaData& table,
-                                      const rocksdb::Snapshot* snapshot,
+                                      const rocksdb::Snapshot* snapshot, RowsToCheck rows,
                                       const std::atomic<bool>& stop) {
   rocksdb::Options reading;
   reading.merge_operator = MakePatchOperator();
@@ -63,22 +96,22 @@ Result<ObsoleteRows> FindObsoleteRows(rocksdb::DB* db, rocksdb::ColumnFamilyHand
   options.ignore_range_deletions = true;
   const std::unique_ptr<rocksdb::Iterator> row(reader.NewIterator(options));
   options.snapshot = snapshot;
-  const std::unique_ptr<rocksdb::Iterator> newest(db->NewIterator(options, family));
+  NewestRows newest_rows(db, family, &options, rows);
 
   ObsoleteRows obsolete;
   uint64_t all_bytes = 0;
   uint64_t obsolete_bytes = 0;
-  newest->Seek(table.smallestkey);
   for (row->SeekToFirst(); row->Valid() && !stop; row->Next()) {
     const size_t bytes = row->key().size() + row->value().size();
     all_bytes += bytes;
     // A patch whose base is in another table is small, and the filter would not see it.
     const std::string_view value = row->value().ToStringView();
     if (obsolete.digests.size() == kObsoleteRowsMax || value == kUnpatchedRow) continue;
-    AdvanceIteratorTo(newest.get(), row->key());
-    if (!newest->status().ok()) return std::unexpected(ToError(newest->status()));
-    if (newest->Valid() && newest->key() == row->key() &&
-        (newest->value() == row->value() ||
+    if (rows == RowsToCheck::kLarge && value.size() < Engine::kLargeRowBytes) continue;
+    const Result<std::optional<rocksdb::Slice>> newest = newest_rows.Find(row->key());
+    if (!newest) return std::unexpected(newest.error());
+    if (*newest &&
+        (**newest == row->value() ||
          (HasFields(value) && IsBaseOfPatches(db, options, family, row->key(), row->value())))) {
       continue;
     }

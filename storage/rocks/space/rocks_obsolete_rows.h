@@ -22,14 +22,16 @@ struct ObsoleteRows {
   uint64_t bytes = 0;           // their share of the table's size on disk
 };
 
+// kLarge: only rows of Engine::kLargeRowBytes or more. They are looked up one by one, because an
+// iterator would read the large rows of all other tables too.
+enum class RowsToCheck : uint8_t { kAll, kLarge };
+
 // Compares the table with `snapshot`. Requires that the snapshot is not older than any row of the
 // table, and that everything in it has been flushed: otherwise a crash could lose the newer row
 // after the older one is gone. The result is incomplete if there are very many, or `stop` is set.
-[[nodiscard]] Result<ObsoleteRows> FindObsoleteRows(rocksdb::DB* db,
-                                                    rocksdb::ColumnFamilyHandle* family,
-                                                    const rocksdb::SstFileMetaData& table,
-                                                    const rocksdb::Snapshot* snapshot,
-                                                    const std::atomic<bool>& stop);
+[[nodiscard]] Result<ObsoleteRows> FindObsoleteRows(
+    rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family, const rocksdb::SstFileMetaData& table,
+    const rocksdb::Snapshot* snapshot, RowsToCheck rows, const std::atomic<bool>& stop);
 
 // Must be the compaction filter factory of the families that it rewrites. It leaves automatic
 // compactions alone.

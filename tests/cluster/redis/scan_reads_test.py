@@ -1,11 +1,11 @@
-"""A full SCAN reads each value at most once on each of the two replicas that it asks."""
+"""A full SCAN reads each value at most once on each of the two replicas that it asks, and no large value that was deleted."""
 
 import os
 import pathlib
 import unittest
 
 import harness
-from harness import RESP, STANDALONE, wait_until
+from harness import RESP, STANDALONE, USERS_DEFAULTS, wait_until
 
 KEYS = 100
 VALUE_BYTES = 100_000
@@ -55,6 +55,25 @@ class ScanReadsTest(unittest.TestCase):
                     # If a replica is late, the third one is asked too.
                     self.assertLess(file_bytes_read(cluster) - before, 3.2 * KEYS * VALUE_BYTES)
                     self.assertEqual(sum(node.counter("gets") for node in cluster.nodes), gets)
+
+    def test_deleted_large_values_stop_being_read(self):
+        value_bytes = 10 << 20
+        with harness.Cluster(3, flags=("--standalone-port", str(STANDALONE)), environment=SETTINGS | USERS_DEFAULTS) as cluster:
+            for port in STANDALONE, RESP:
+                with self.subTest(port=port), cluster.nodes[0].resp(port) as client:
+                    for n in range(4):
+                        self.assertEqual(client.ask("SET", f"large:{n}", os.urandom(value_bytes)), b"OK")
+                    self.assertEqual(client.ask("FLUSHDB"), b"OK")
+                    keys = [b"key:%d" % n for n in range(50)]
+                    for key in keys:
+                        client.ask("SET", key, "small")
+
+                    def bytes_read_by_scan():
+                        before = file_bytes_read(cluster)
+                        self.assertCountEqual(scan(client), keys)
+                        return file_bytes_read(cluster) - before
+
+                    wait_until(lambda: bytes_read_by_scan() < value_bytes, "a scan that reads no deleted value", every=1)
 
 
 if __name__ == "__main__":

@@ -157,6 +157,25 @@ TEST_F(RocksCompactorTest, FreesTheSpaceOfReplacedRecordsAndRemovedHints) {
   ExpectRowsAsWritten();
 }
 
+TEST_F(RocksCompactorTest, DropsARemovedLargeRowThatScansKeepReading) {
+  Open();
+  std::string large;
+  while (large.size() < 2 * Engine::kLargeRowBytes) large += NewValue();
+  for (uint64_t i = 0; i < 5; ++i) Set(i, large);
+  ASSERT_TRUE(engine_->Flush().has_value());
+  // By itself it is too small a part of the tables.
+  engine_->NoteReplaced(fmt::format("{:016}", 2), Engine::kLargeRowBytes);
+  Set(2, std::nullopt);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (engine_->Usage().files_bytes > 9 * large.size() / 2) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    ExpectRowsAsWritten();
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));  // poll
+  }
+  ExpectRowsAsWritten();
+  EXPECT_EQ(engine_->compactor()->Progress().files_rewritten, 0U) << "it was no pass";
+}
+
 TEST_F(RocksCompactorTest, APurgeLeavesNoKeyOfARemovedRowInAnyFile) {
   // It is the last key of its tables, which the manifest records.
   const std::string key = "zq8-confidential-7wk";
