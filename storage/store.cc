@@ -123,6 +123,9 @@ bool Store::Execute(const Call& call, const ReadVerb* read) {
     return call.Answer(std::move(failed));
   }
   if (!loaded->has_value()) return false;
+  if (const std::optional<Digest>& same = (*loaded)->outlined) {
+    return call.Answer({.id = verb.id, .record = std::string(), .hashes = {*same}});
+  }
   const std::string_view stored = (*loaded)->record;
   if (read->bytes_max > 0 && stored.size() > read->bytes_max) {
     return call.Answer(
@@ -228,10 +231,12 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
     ByteReader reader(cached.record);
     const Digest digest{.high = reader.U64(), .low = reader.U64()};
     const size_t bytes = reader.Varint();
-    if (verb != nullptr && !undo_.Saves(place.key) &&
-        ReplacesAll(*verb, *DecodeOutline(reader.rest()))) {
-      return Stored{reader.rest(), cached.remembered_since, digest, bytes};
-    }
+    const auto* const read = verb != nullptr ? std::get_if<ReadVerb>(&verb->action) : nullptr;
+    const bool is_enough = read != nullptr ? read->have == digest && read->hint_owners.empty() &&
+                                                 !AwaitsSync(place.key)
+                                           : verb != nullptr && !undo_.Saves(place.key) &&
+                                                 ReplacesAll(*verb, *DecodeOutline(reader.rest()));
+    if (is_enough) return Stored{reader.rest(), cached.remembered_since, digest, bytes};
   }
   std::string_view record;
   uint64_t remembered_since = 0;

@@ -52,6 +52,9 @@ struct ReadVerb {
   bool despite_damage = false;
   // A larger record is not returned: kTooLarge, with its size. Zero: no limit.
   uint32_t bytes_max = 0;
+  // The digest of the record that the reader holds. If the store knows without reading that a large
+  // record has it, the result has that digest in `hashes`, and an empty record.
+  std::optional<Digest> have = {};
 };
 
 // Reads several records as far as that takes no waiting. Result: kApplied, with a hash for each

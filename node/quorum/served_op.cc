@@ -29,7 +29,8 @@ ServedRead::ServedRead(OpContext& context, uint64_t op, PeerIndex from, wire::Re
       storage::StoreVerb{.id = op,
                          .key = std::move(request.key),
                          .action = storage::ReadVerb{.hint_owners = std::move(hint_owners),
-                                                     .despite_damage = request.as_owner}});
+                                                     .despite_damage = request.as_owner,
+                                                     .have = have_}});
 }
 
 bool ServedRead::OnStore(OpContext& context, storage::StoreResult&& result) {
@@ -48,7 +49,7 @@ bool ServedRead::OnStore(OpContext& context, storage::StoreResult&& result) {
   wire::ReadReply reply{.op = their_op_};
   if (!result.record) {
     reply.error = result.record.error();
-  } else if (have_ && storage::RecordDigest(*result.record) == *have_) {
+  } else if (have_ && (!result.hashes.empty() || storage::RecordDigest(*result.record) == *have_)) {
     context.counters.Add(Count::kReplicaReadsSame);
     reply.same = true;
   } else {

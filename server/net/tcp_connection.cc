@@ -431,7 +431,7 @@ void TcpConnection::OnSaid(std::string_view bytes) {
     bytes.remove_prefix(Consume(bytes));
     if (!bytes.empty()) input_.Append(bytes, RoomFor(bytes));
   } else {
-    input_.Append(bytes, TcpShared::kScratchBytes / 4);
+    input_.Append(bytes, std::max(RoomFor(input_.view()), bytes.size()) - bytes.size());
     input_.Take(Consume(input_.view()));
   }
 }

@@ -121,6 +121,34 @@ TEST_F(StoreCacheTest, ALargeRecordIsReplacedWithoutBeingRead) {
   EXPECT_THAT(ValuesOf(results.at(1)), UnorderedElementsAre(large + "2", "3"));
 }
 
+TEST_F(StoreCacheTest, ALargeRecordIsConfirmedWithoutReadingItOnceItIsDurable) {
+  store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, nullptr, size_t{64} << 10);
+  const std::string record = *Execute(1, MakePut(std::string(40'000, 'v'))).at(0).record;
+  const Digest digest = RecordDigest(record);
+  Commit();
+  EXPECT_THAT(Execute(2, ReadVerb{.have = digest}), IsEmpty());
+  Commit();
+  EXPECT_THAT(Brief(Sync()), UnorderedElementsAre("1 durable", "2 applied"));
+
+  const StoreResult other = Execute(3, ReadVerb{.have = RecordDigest("other")}).at(0);
+  EXPECT_EQ(other.record, record);
+  EXPECT_THAT(other.hashes, IsEmpty());
+  // A hint may add to the record.
+  const ReadVerb with_hints{.hint_owners = {NodeId{.high = 7, .low = 7}}, .have = digest};
+  EXPECT_EQ(Execute(4, with_hints).at(0).record, record);
+
+  engine_.FailCall(MemoryEngine::Call::kGet, 1, kBadDisk);
+  const StoreResult same = Execute(5, ReadVerb{.have = digest}).at(0);
+  EXPECT_EQ(same.record, "");
+  EXPECT_THAT(same.hashes, ElementsAre(digest));
+  EXPECT_THAT(Brief(Execute(6, ReadVerb{})), ElementsAre("6 applied io"));
+
+  Execute(7, MakePut(std::string(40'000, 'w')));
+  Settle();
+  EXPECT_THAT(ValuesOf(Execute(8, ReadVerb{.have = digest}).at(0)),
+              ElementsAre(std::string(40'000, 'w')));
+}
+
 TEST_F(StoreCacheTest, TheOutlineOfALargeRecordGoesWhenItsRowIsFoundBad) {
   TreeKeeper trees({.partition_bits = 0, .replicas_of = [](std::string_view) { return 3; }});
   store_.emplace(&engine_, Lease{kSelf, 0, 1000, 0}, &trees, 64 * 1024);

@@ -1,6 +1,7 @@
 #include "server/api/http/http_door.h"
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <ranges>
 #include <string_view>
@@ -214,6 +215,7 @@ class HttpSession final : public Session {
     left_bytes_ = input.size() - used;
     return ended_ ? input.size() : used;
   }
+  size_t MessageBytes(std::string_view /*left*/) const override { return reader_.MessageBytes(); }
   bool paused() const override {
     return asked_.has_value() && !(waits() && left_bytes_ < kLeftBytesMax);
   }
@@ -327,9 +329,10 @@ class HttpSession final : public Session {
     }
     // Small enough to need no allocation.
     door_->front_->Submit(std::move(call->request),
-                          [door = door_, number = number_](const wire::ClientReply& reply) {
+                          [door = door_, number = number_](wire::ClientReply&& reply) {
                             const auto session = door->sessions_.find(number);
-                            if (session != door->sessions_.end()) session->second->OnReply(reply);
+                            if (session != door->sessions_.end())
+                              session->second->OnReply(std::move(reply));
                           });
   }
 
@@ -461,7 +464,7 @@ class HttpSession final : public Session {
     const auto done = [this, version = *call.wait_while](std::optional<wire::ClientReply> reply) {
       // It lives on until this returns.
       const std::unique_ptr<KeyWait> ended = std::move(wait_);
-      if (reply) return OnReply(*reply);
+      if (reply) return OnReply(*std::move(reply));
       HttpReply nothing{.status = 304, .headers = {{"Cache-Control", "no-store"}}};
       if (!version.empty()) nothing.headers.emplace_back("ETag", fmt::format("\"{}\"", version));
       Reply(nothing, *std::exchange(asked_, std::nullopt));
@@ -499,11 +502,11 @@ class HttpSession final : public Session {
     });
   }
 
-  void OnReply(const wire::ClientReply& reply) {
+  void OnReply(wire::ClientReply&& reply) {
     Asked asked = *std::exchange(asked_, std::nullopt);
-    HttpReply answer = KvReply(reply, std::move(asked.kv), door_->front_->now().wall);
+    HttpReply answer = KvReply(std::move(reply), std::move(asked.kv), door_->front_->now().wall);
     ConfirmRequestIds(&answer);
-    Reply(answer, asked);
+    ReplyWithoutCopy(std::move(answer), asked);
     outlet_->Wake();
   }
 
@@ -572,6 +575,18 @@ class HttpSession final : public Session {
     if (!asked.keep_alive) return End(reply, asked.head);
     outlet_->out()->append(FormatHttp(reply, true, /*head_only=*/true, door_->Date()));
     if (!asked.head) outlet_->out()->append(reply.body);
+  }
+
+  // A large body leaves from its own buffer.
+  void ReplyWithoutCopy(HttpReply&& reply, const Asked& asked) {
+    constexpr size_t kUncopiedBytesMin = size_t{1} << 20;
+    if (reply.body.size() < kUncopiedBytesMin || asked.head || !asked.keep_alive) {
+      return Reply(reply, asked);
+    }
+    Reply(reply, {.keep_alive = true, .head = true});
+    const auto body = std::make_shared<SharedOutput>();
+    body->bytes = std::move(reply.body);
+    outlet_->AppendShared(body);
   }
 
   void End(const HttpReply& reply, bool head) {

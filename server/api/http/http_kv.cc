@@ -289,14 +289,14 @@ HttpReply ConflictReply(const wire::ClientReply& reply, size_t values, bool has_
 }
 
 // Without a body if the value was left out.
-HttpReply ValueReply(const wire::ShownSibling& value, WallTime expires_at) {
-  HttpReply answer{.body = value.value,
+HttpReply ValueReply(wire::ShownSibling&& value, WallTime expires_at) {
+  HttpReply answer{.body = std::move(value.value),
                    .headers = {{"Accept-Ranges", "none"}, {"Cache-Control", "no-store"}}};
   AddValueHeaders(value.metadata, &answer);
   answer.headers.emplace_back("X-Eddy-Written-Ms",
                               std::to_string(value.timestamp.wall().time_since_epoch().count()));
   answer.headers.emplace_back("Content-Length",
-                              std::to_string(value.left_out_bytes.value_or(value.value.size())));
+                              std::to_string(value.left_out_bytes.value_or(answer.body.size())));
   SetExpiry(expires_at, &answer);
   return answer;
 }
@@ -307,7 +307,7 @@ HttpReply OutlinedReply(const wire::ClientReply& reply, bool all) {
   const WallTime expires_at =
       std::ranges::max_element(reply.siblings, {}, &wire::ShownSibling::expires_at)->expires_at;
   if (!all && !outline.has_conflict && outline.collection.empty()) {
-    return ValueReply(reply.siblings.front(), expires_at);
+    return ValueReply(wire::ShownSibling(reply.siblings.front()), expires_at);
   }
   HttpReply answer = JsonReply(outline.has_conflict && !all ? 409 : 200, Json::object());
   answer.headers.emplace_back("Content-Type", std::exchange(answer.type, {}));
@@ -317,7 +317,8 @@ HttpReply OutlinedReply(const wire::ClientReply& reply, bool all) {
   return answer;
 }
 
-HttpReply ReadReply(const wire::ClientReply& reply, const KvReplyForm& form, WallTime now) {
+// Takes the value out of the reply, if that is to be the body.
+HttpReply ReadReply(wire::ClientReply& reply, const KvReplyForm& form, WallTime now) {
   const bool all = form.all;
   if (reply.is_outline && !reply.siblings.empty()) return OutlinedReply(reply, all);
   if (reply.result.size() > kRecordBytesMax) {
@@ -348,7 +349,7 @@ HttpReply ReadReply(const wire::ClientReply& reply, const KvReplyForm& form, Wal
   if (all || form.has_frames) {
     return ListReply(200, reply, {.all = all, .has_frames = form.has_frames}, now, Json::object());
   }
-  return ValueReply(reply.siblings[values.front().index], values.front().expires_at);
+  return ValueReply(std::move(reply.siblings[values.front().index]), values.front().expires_at);
 }
 
 wire::EditAction ConditionalDelete(const HttpConditions& conditions) {
@@ -689,7 +690,7 @@ HttpReply KvErrorReply(const wire::ClientReply& reply) {
   return answer;
 }
 
-HttpReply KvReply(const wire::ClientReply& reply, KvReplyForm form, WallTime now) {
+HttpReply KvReply(wire::ClientReply&& reply, KvReplyForm form, WallTime now) {
   HttpReply answer;
   if (reply.error) {
     answer = KvErrorReply(reply);

@@ -122,7 +122,7 @@ Result<KvCall> MakeKvCall(KvRequest kv, WallTime now, BucketTraits traits);
 std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now,
                                             const TraitsOf& traits_of);
 
-HttpReply KvReply(const wire::ClientReply& reply, KvReplyForm form, WallTime now);
+HttpReply KvReply(wire::ClientReply&& reply, KvReplyForm form, WallTime now);
 // Requires a reply with an error.
 HttpReply KvErrorReply(const wire::ClientReply& reply);
 

@@ -256,6 +256,11 @@ HttpReader::Step HttpReader::Read(std::string_view input) {
   return {.state = State::kBroken, .refusal = *refusal_};
 }
 
+size_t HttpReader::MessageBytes() const {
+  // The parser counts the length down as the body arrives.
+  return in_trailer_ && !refusal_ && HttpHasLength(parser_) ? seen_ + parser_.content_length : 0;
+}
+
 int HttpReader::OnHeaderName(const char* at, size_t size) {
   if (in_value_ && EndHeader() != 0) return -1;
   if (!in_trailer_) name_.append(at, size);

@@ -88,6 +88,8 @@ class HttpReader {
   // `input` begins where a message does; what has been seen of it in an earlier call is not read
   // again.
   Step Read(std::string_view input);
+  // Of the message that has begun; zero unless its head has announced that.
+  size_t MessageBytes() const;
   // After kWhole, once.
   HttpRequest Take() { return std::exchange(request_, {}); }
   // Whether the client waits for a word (100 Continue) before it sends the body; true once.

@@ -221,8 +221,8 @@ std::expected<BatchCalls, HttpReply> ReadBatch(const HttpRequest& request, WallT
   return *std::move(calls);
 }
 
-BatchJson BatchResult(const wire::ClientReply& reply, KvReplyForm form, bool with_values,
-                      WallTime now, ReplyDocument* document) {
+BatchJson BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values, WallTime now,
+                      ReplyDocument* document) {
   BatchJson result;
   if (!reply.error && !form.is_write) {
     result["status"] = reply.siblings.empty() ? 404 : 200;
@@ -231,7 +231,7 @@ BatchJson BatchResult(const wire::ClientReply& reply, KvReplyForm form, bool wit
     if (reply.is_blind) result["blind"] = true;
     return result;
   }
-  const HttpReply single = KvReply(reply, std::move(form), now);
+  const HttpReply single = KvReply(std::move(reply), std::move(form), now);
   result["status"] = single.status;
   if (!single.body.empty()) result.update(BatchJson::parse(single.body));
   for (const auto& [name, value] : single.headers) {

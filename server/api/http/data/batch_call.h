@@ -25,7 +25,7 @@ std::expected<BatchCalls, HttpReply> ReadBatch(const HttpRequest& request, WallT
                                                const TraitsOf& traits_of);
 
 // `with_values`: false if a get's values do not fit into the reply.
-nlohmann::ordered_json BatchResult(const wire::ClientReply& reply, KvReplyForm form,
-                                   bool with_values, WallTime now, ReplyDocument* document);
+nlohmann::ordered_json BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values,
+                                   WallTime now, ReplyDocument* document);
 
 }  // namespace eddy::server

@@ -36,14 +36,14 @@ void BatchRun::SubmitMore() {
     }
     const bool is_retry = request.sent_ago != Duration();
     front_->Submit(std::move(request), [self = shared_from_this(), place,
-                                        is_retry](const wire::ClientReply& reply) {
+                                        is_retry](wire::ClientReply&& reply) {
       // The error of a retry says nothing about the first attempt, which may even have caused it.
       if (is_retry && reply.error && reply.error->code != Code::kUnknownOutcome) {
         self->Take(place, {.error = Error{Code::kUnknownOutcome,
                                           "an earlier attempt may be stored; this one: " +
                                               reply.error->text}});
       } else {
-        self->Take(place, reply);
+        self->Take(place, std::move(reply));
       }
       self->SubmitMore();
     });
@@ -56,7 +56,7 @@ void BatchRun::SubmitMore() {
   done_(answer);
 }
 
-void BatchRun::Take(size_t place, const wire::ClientReply& reply) {
+void BatchRun::Take(size_t place, wire::ClientReply&& reply) {
   const size_t bytes = value_bytes_ + ShownBytesOf(reply);
   const bool fits = value_bytes_ == 0
                         ? bytes <= kRecordBytesMax
@@ -67,7 +67,8 @@ void BatchRun::Take(size_t place, const wire::ClientReply& reply) {
   if (const auto seen = std::exchange(form.session, std::nullopt)) {
     session_->Note(seen->bucket, seen->key, reply.seen, reply.primaries);
   }
-  results_[place] = BatchResult(reply, std::move(form), fits, front_->now().wall, &document_);
+  results_[place] =
+      BatchResult(std::move(reply), std::move(form), fits, front_->now().wall, &document_);
   ++answered_;
 }
 

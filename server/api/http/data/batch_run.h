@@ -34,7 +34,7 @@ class BatchRun : public std::enable_shared_from_this<BatchRun> {
 
  private:
   void SubmitMore();
-  void Take(size_t place, const wire::ClientReply& reply);
+  void Take(size_t place, wire::ClientReply&& reply);
 
   Front* const front_;
   BatchCalls calls_;

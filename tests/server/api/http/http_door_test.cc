@@ -35,6 +35,10 @@ class Client final : public Outlet {
   explicit Client(Front* front, HttpOptions options = {})
       : door_(front, options), session_(door_.MakeSession(this)) {}
   std::string* out() override { return &sent; }
+  void AppendShared(const std::shared_ptr<SharedOutput>& message) override {
+    sent += message->bytes;
+    shared = message;
+  }
   void CloseAfterFlush() override { closed = true; }
   void Wake() override { Feed(""); }
 
@@ -48,6 +52,7 @@ class Client final : public Outlet {
   void Leave() { session_.reset(); }
 
   std::string sent;
+  std::shared_ptr<SharedOutput> shared;  // the last one
   bool closed = false;
 
  private:
@@ -511,6 +516,20 @@ TEST(HttpKeys, AGetBecomesARequestAndItsOneValueTheBody) {
   EXPECT_THAT(reply, StartsWith("HTTP/1.1 200 OK\r\n"));
   EXPECT_THAT(reply, HasSubstr("X-Eddy-Context: " + wire::ContextTokenToText("token")));
   EXPECT_EQ(BodyOf(reply), value);
+}
+
+TEST(HttpKeys, ALargeValueLeavesFromTheBufferInWhichItCame) {
+  FakeFront front;
+  Client client(&front);
+  client.Feed(Get("/kv/shop/film") + Get("/livez"));
+  const std::string value(size_t{2} << 20, 'v');
+  wire::ClientReply reply{.siblings = {Shown(value, 1)}};
+  const void* const buffer = reply.siblings.front().value.data();
+  front.Reply(std::move(reply));
+  ASSERT_NE(client.shared, nullptr);
+  EXPECT_EQ(client.shared->bytes.data(), buffer);
+  EXPECT_TRUE(client.sent.contains("Content-Length: 2097152\r\n"));
+  EXPECT_TRUE(client.sent.contains("\r\n\r\n" + value + "HTTP/1.1 200 OK\r\n"));
 }
 
 TEST(HttpKeys, SiblingsAreAConflictForWhoWantsOneValueAndAListForWhoWantsAll) {

@@ -40,6 +40,20 @@ void ExpectHttpRead(std::string_view input, std::string_view lines) {
   }
 }
 
+TEST(HttpGrammar, KnowsTheSizeOfAMessageFromItsHead) {
+  const std::string head = "PUT /a HTTP/1.1\r\nContent-Length: 10\r\n\r\n";
+  const std::string message = head + "0123456789";
+  HttpReader reader(100, 100);
+  for (size_t size = 1; size <= message.size(); ++size) {
+    reader.Read(std::string_view(message).substr(0, size));
+    const bool is_in_body = size >= head.size() && size < message.size();
+    EXPECT_EQ(reader.MessageBytes(), is_in_body ? message.size() : 0) << size;
+  }
+  reader.Take();
+  reader.Read("PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n01");
+  EXPECT_EQ(reader.MessageBytes(), 0U);
+}
+
 TEST(HttpGrammar, ReadsPipelinedRequestsOneAtATime) {
   ExpectHttpRead(
       "GET /a HTTP/1.1\r\nX-Empty:\r\nX-Full: 1\r\n\r\n"
