@@ -40,6 +40,7 @@ import bench_ycsb
 from bench_console import (check_programs, count, folder_of, list_of, parser_of, positive, run, say, show, show_json)
 from bench_load import load_without_errors
 from bench_servers import Eddy, Floor, Redis, settle
+from peers import compare
 
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main, "--ring": bench_ring.main,
@@ -48,7 +49,7 @@ OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "-
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
           "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main,
           "--catch-up": bench_catch_up.main, "--fairness": bench_fairness.main, "--ycsb": bench_ycsb.main,
-          "--scripts": bench_scripts.main, "--http": bench_http.main,
+          "--scripts": bench_scripts.main, "--http": bench_http.main, "--peers": compare.main,
           "--against": bench_against.main}  # last, because some of the others take it as an option
 
 
@@ -118,7 +119,7 @@ of an operation grows, --fault what clients notice when a node is slow, dies, co
 filled, --backup how fast import, backup and restore are, --large and --ranks what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
 --ring what many members cost, --catch-up how the replicas of a large database or table recover under writes,
---scripts what each command costs inside a script, --http what GET and PUT on /kv cost,
+--scripts what each command costs inside a script, --http what GET and PUT on /kv cost, --peers how Eddy compares with Cassandra, Garage and etcd,
 --fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,
 --tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
 each has its own --help.""")

@@ -53,7 +53,7 @@ class Etcd(Servers):
     def is_installed() -> bool:
         return bool(shutil.which("etcd") and shutil.which("etcdctl"))
 
-    def __init__(self, options: argparse.Namespace, folder: str) -> None:
+    def __init__(self, options: argparse.Namespace, folder: str, flags: tuple[str, ...] = ()) -> None:
         super().__init__(options, folder)
         peers = {"e%d" % k: "http://%s:%d" % (self.host(k), PEER_PORT) for k in (1, 2, 3)}
         try:
@@ -61,7 +61,7 @@ class Etcd(Servers):
                 clients = "http://%s:%d" % (self.host(k), CLIENT_PORT)
                 self.spawn(name, ["etcd", "--name", name, "--data-dir", os.path.join(folder, name), "--listen-peer-urls", peer,
                                   "--initial-advertise-peer-urls", peer, "--listen-client-urls", clients, "--advertise-client-urls", clients,
-                                  "--initial-cluster", ",".join(map("=".join, peers.items()))], stdout=subprocess.DEVNULL)
+                                  "--initial-cluster", ",".join(map("=".join, peers.items())), *flags], stdout=subprocess.DEVNULL)
             self.wait_until(self.leader, "etcd had no leader")
         except BaseException:
             self.stop()

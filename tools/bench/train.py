@@ -14,6 +14,8 @@ from bench_commands import COMMANDS, FILLS, Cell, load_of  # noqa: E402
 from bench_console import check_programs, fail, folder_of, parser_of, run, say  # noqa: E402
 from bench_load import load  # noqa: E402
 from bench_servers import RESP_PORT, Eddy  # noqa: E402
+from peers import work  # noqa: E402
+from peers.eddy_store import EddyStore  # noqa: E402
 from train_queues import run_queues  # noqa: E402
 
 PATIENT = {"EDDY_LIMITS_DEADLINE_MS": "30000"}
@@ -44,6 +46,14 @@ def http_requests(nodes: Eddy) -> None:
                     cell.play()
 
 
+def batches_and_large_values(nodes: Eddy) -> None:
+    """The cells of `./dev bench --peers` that http_requests does not cover."""
+    store = EddyStore(nodes)
+    for name in ("4MB", "conditional", "batches", "rows"):
+        # On a slow machine a page of rows may end early.
+        work.measure(store, work.WORKS[name], f"{name}-", seconds=1, checks_reads=False)
+
+
 def other_commands(nodes: Eddy) -> None:
     """The cells of `./dev bench --commands`."""
     cells = [Cell(name, kind, depth) for name in COMMANDS for kind in ("few", "one node") for depth in (1, 16)]
@@ -68,10 +78,10 @@ def job_queues(nodes: Eddy) -> None:
 def main(arguments: list[str]) -> None:
     options = parser_of("train.py", __doc__).parse_args(arguments)
     check_programs(options, "eddyd", "eddyctl")
-    for durability, loads in (("os", (get_and_set, http_requests, other_commands)), ("sync", (get_and_set, http_requests, job_queues))):
+    for durability, loads in (("os", (other_commands,)), ("sync", (job_queues, batches_and_large_values))):
         say(options, f"three nodes with durability {durability}")
         with folder_of(options) as folder, Eddy(options, folder, durability, settings=PATIENT) as nodes:
-            for each in loads:
+            for each in (get_and_set, http_requests, *loads):
                 each(nodes)
             for node in nodes.group.nodes:
                 if node.stop() != 0:

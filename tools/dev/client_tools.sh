@@ -11,6 +11,7 @@ maven() { MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" 
 # Each fetch_NAME function fills the folder $1.
 fetch_gson() { maven -f client/java "$maven_dependency_plugin:copy-dependencies" -DoutputDirectory="$1"; }
 fetch_checkstyle() { maven -f tests/lint "$maven_dependency_plugin:copy-dependencies" -DoutputDirectory="$1"; }
+fetch_cassandra() { maven -f tools/bench/peers "$maven_dependency_plugin:copy-dependencies" -DoutputDirectory="$1"; }
 fetch_staticcheck() { GOBIN=$1 go install "$staticcheck_module"; }
 fetch_setuptools() { python3 -m pip download --quiet --dest "$1" "$(grep -o 'setuptools>=[0-9.]*' client/python/pyproject.toml)"; }
 fetch_maven_plugins() { maven -f client/java package; } # into Maven's own cache
