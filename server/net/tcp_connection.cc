@@ -340,7 +340,9 @@ void TcpConnection::Account() {
 size_t TcpConnection::RoomFor(std::string_view held) const {
   constexpr size_t kTrust = 32;
   const size_t claimed = stage_ == Stage::kOpen ? session_->MessageBytes(held) : 0;
-  const size_t message = std::min(claimed, kTrust * held.size());
+  const size_t trusted = kTrust * held.size();
+  // Only what earns the trust is read first, because all that is held by then is copied.
+  const size_t message = claimed <= trusted ? claimed : std::min(claimed / kTrust + 1, trusted);
   return message > held.size() ? message - held.size() : TcpShared::kScratchBytes / 4;
 }
 
