@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <functional>
 #include <string_view>
 #include <system_error>
 #include <variant>
@@ -21,12 +22,12 @@
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
-#include "server/detached_call.h"
+#include "server/config/version.h"
 #include "server/process_tables.h"
 #include "server/reload.h"
+#include "server/runtime/detached_call.h"
 #include "server/service_manager.h"
 #include "server/store/bucket_sections.h"
-#include "server/version.h"
 
 namespace eddy::server {
 
@@ -316,9 +317,17 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   peers_->Serve(self.id, &*cluster_);
   listeners_->Serve({.shard = &*shard_,
                      .peers = &*peers_,
-                     .admin = &*admin_,
-                     .monitor = &*monitor_,
-                     .tables = &tables_->service()});
+                     .tables = &tables_->service(),
+                     .changes = &admin_->change_hub(),
+                     .relay = &admin_->relay(),
+                     .admin = std::bind_front(&AdminRouter::Run, &*admin_),
+                     .list_keys = std::bind_front(&AdminRouter::ListKeys, &*admin_),
+                     .sync_settings = std::bind_front(&AdminRouter::SyncSettings, &*admin_),
+                     .note_flush = std::bind_front(&NodeEvents::NoteFlush, &monitor_->events()),
+                     .status = [this] { return monitor_->Status(); },
+                     .why_not_ready = [this] { return monitor_->WhyNotReady(); },
+                     .bucket_rules = [this] { return monitor_->BucketRules(); },
+                     .metrics = [this](bool with_names) { return monitor_->Metrics(with_names); }});
   listeners_->Follow(cluster_->settings());
 }
 
@@ -457,7 +466,6 @@ void Process::Tick() {
   const Now moment = now();
   first_user_.Tick(moment, &*cluster_);
   if (settings_version_ == cluster_->settings().version()) {
-    change_gate_.EndCancelledChange(moment, shard_->node(), &*cluster_);
     change_gate_.JudgeOrders(moment, shard_->node(), &*cluster_);
   }
   cluster_->Tick(clock_.ReadOwn());

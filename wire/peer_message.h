@@ -112,6 +112,8 @@ struct WriteRequest {
   // Set: the receiver notes the keys, and sends them to the other regions if the sender does not.
   OutboxMark outbox = {};
   ring::Epoch epoch = 0;
+  // That node also replies as soon as the write has arrived. Version 0.6 ignores this.
+  NodeId confirmer = {};
 
   friend bool operator==(const WriteRequest&, const WriteRequest&) = default;
 };
@@ -122,6 +124,8 @@ struct WriteReply {
   bool overwrites = false;  // as in the request
   // Of such a request: the record that was there, if it may hold siblings that the writer lacked.
   std::string held = {};
+  // The write has only arrived (WriteRequest::confirmer), and its real reply follows.
+  bool is_arrival = false;
 
   friend bool operator==(const WriteReply&, const WriteReply&) = default;
 };
@@ -320,7 +324,7 @@ struct JoinReply {
 // the layouts (node/cluster/layout_log.h).
 struct LayoutNews {
   uint64_t op = 0;
-  std::string history;  // or a ring::ProgressNote, without stage, settings and log
+  std::string history;  // from version 0.6 also a progress note, without stage, settings and log
   std::string stage;    // empty: nothing was ever staged
   // The number of the settings' next version; 0: the sender is of a version of Eddy without them.
   uint64_t settings_next = 0;
@@ -404,9 +408,9 @@ struct QuietRequest {
   bool fence = false;
   // Keys with Paxos rounds up to this number are about to be removed (node/quorum/actor_lease.h).
   uint64_t round_floor = 0;
-  // Those whose epochs are wanted. Version 0.5 ignores this and the rest.
+  // Those whose epochs are wanted.
   std::vector<uint32_t> partitions = {};
-  // With `fence`: the number of its round (node/tombstones/removal_rounds.h); 0: it has none.
+  // With `fence`: the number of its round (node/tombstones/removal_rounds.h).
   uint64_t removal_round = 0;
   bool urgent = false;  // with `fence`: the sender has more to remove
 
@@ -415,9 +419,8 @@ struct QuietRequest {
 
 struct QuietReply {
   uint64_t op = 0;
-  bool quiet = false;
-  uint64_t epoch = 0;  // another one if it was not quiet meanwhile
-  // Likewise for each partition of the request; 0: not quiet. Empty: the above holds for all.
+  // For each partition of the request a number that changes whenever it was not quiet; 0: it is not
+  // quiet. Empty: the sender uses other layouts.
   std::vector<uint64_t> epochs = {};
   uint64_t removal_round = 0;  // the last that the sender has confirmed
 
@@ -495,6 +498,7 @@ struct CountRequest {
   uint64_t op = 0;
   std::string bucket;
   ring::Epoch epoch = 0;
+  WallTime log_time = {};  // as in ListAction
 
   friend bool operator==(const CountRequest&, const CountRequest&) = default;
 };

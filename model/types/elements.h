@@ -76,6 +76,9 @@ struct EditTerms {
   bool allows_notes = false;
   // The cluster's common format is wire::kFormatOfExactTypes at least.
   bool is_upgraded = false;
+  // Changes whenever the key's leader may have lost one of its own writes. 0: streams record no
+  // writers (model/types/structures/stream_writers.h).
+  uint64_t tenure = 0;
   // A removal that could hide an addition from WATCH also writes the key's expiry again.
   // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
   bool marks_removals = false;
@@ -144,6 +147,7 @@ class Elements {
     if (has_more()) asked_for_.push_back(range);
   }
   std::span<const StreamRange> asked_for() const { return asked_for_; }
+  const WriterSums& unseen_writers() const { return beyond_.writers; }
   // The same for pending entries, which `unseen` does not count.
   const PendingCounts& unseen_pending() const { return beyond_.pending; }
   void AskForPending(PendingRange range) {
@@ -194,7 +198,7 @@ class Elements {
   // Of the string that the record holds; none once this edit has replaced it.
   lattice::Metadata metadata() const {
     const bool is_stored = type_ == Type::kString && string_ != nullptr && !cleared_;
-    return is_stored ? string_->metadata : lattice::Metadata();
+    return is_stored ? string_->metadata.WithBlindMark(false) : lattice::Metadata();
   }
 
   // Changes. A key that is absent, or expired, begins anew. Elements stay where they are until
@@ -223,10 +227,10 @@ class Elements {
   // Requires that there is a key.
   void Expire(WallTime expires_at);
   void ExpireField(const Element* field, WallTime expires_at);
-  // Replaces all blind additions by ordinary elements, or removes them if they are dropped.
-  // Requires a collection, and a dot for each of them and one more. With `keeps_dots`, the value of
-  // an element without increments is confirmed in place, and is not written again.
-  void ConfirmBlindAdditions(bool keeps_dots);
+  // Makes ordinary elements of all blind additions under their own dots, or removes them if they
+  // are dropped. Requires a collection, and a dot for its expiry.
+  void ConfirmBlindAdditions();
+  // Ascending.
   std::span<const lattice::Dot> confirmed_in_place() const { return confirmed_in_place_; }
   // What ExpireField has changed without a new dot.
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
@@ -283,12 +287,9 @@ class Elements {
   void ExpireString(WallTime expires_at);
 
   bool IsBlindEdit() const { return terms_ != nullptr && terms_->is_blind; }
-  // These write ordinary siblings in place of blind ones. They keep the timestamps, so that a later
-  // blind value still wins when its hint arrives.
+  // Writes an ordinary value in place of a blind one. It keeps the timestamp, so that a later blind
+  // value still wins when its hint arrives.
   void ConfirmValue(Element* element);
-  void ConfirmIncrement(const Element& element, const lattice::Sibling& blind);
-  // False: the element has no blind value, or has other parts that still count.
-  bool ConfirmValueInPlace(const Element& element);
   void MakeAddedBlind();
 
   void Begin(Type type);

@@ -15,6 +15,7 @@
 #include "ring/layout.h"
 #include "ring/leader_settings.h"
 #include "server/insight/verdict/bucket_rules.h"
+#include "server/runtime/reply_callback.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/hello.h"
@@ -25,7 +26,7 @@ namespace eddy::server {
 
 class Front {
  public:
-  using Done = std::move_only_function<void(wire::ClientReply&&)>;
+  using Done = ReplyCallback;
 
   virtual ~Front() = default;
   // `done` is called exactly once, never from inside Submit. A door whose client has left drops
@@ -82,7 +83,7 @@ class Front {
   }
   // Without the buckets' names. nullopt: the node knows no cluster.
   virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
-  // As Prometheus reads it (server/monitor/metrics/metrics.h).
+  // As Prometheus reads it (server/metrics/metrics.h).
   // Without `with_names`, it names no table, and no bucket but the Redis databases.
   virtual std::string Metrics(bool with_names) = 0;
   virtual const ring::Layout& layout() = 0;

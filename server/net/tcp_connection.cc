@@ -13,9 +13,9 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "server/clock.h"
 #include "server/net/connection_batch.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/clock.h"
 
 namespace eddy::server {
 
@@ -340,7 +340,9 @@ void TcpConnection::Account() {
 size_t TcpConnection::RoomFor(std::string_view held) const {
   constexpr size_t kTrust = 32;
   const size_t claimed = stage_ == Stage::kOpen ? session_->MessageBytes(held) : 0;
-  const size_t message = std::min(claimed, kTrust * held.size());
+  const size_t trusted = kTrust * held.size();
+  // Only what earns the trust is read first, because all that is held by then is copied.
+  const size_t message = claimed <= trusted ? claimed : std::min(claimed / kTrust + 1, trusted);
   return message > held.size() ? message - held.size() : TcpShared::kScratchBytes / 4;
 }
 
@@ -431,7 +433,7 @@ void TcpConnection::OnSaid(std::string_view bytes) {
     bytes.remove_prefix(Consume(bytes));
     if (!bytes.empty()) input_.Append(bytes, RoomFor(bytes));
   } else {
-    input_.Append(bytes, TcpShared::kScratchBytes / 4);
+    input_.Append(bytes, std::max(RoomFor(input_.view()), bytes.size()) - bytes.size());
     input_.Take(Consume(input_.view()));
   }
 }

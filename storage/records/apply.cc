@@ -13,6 +13,7 @@
 #include "model/tables/item_edit.h"
 #include "model/tables/receipts.h"
 #include "model/types/chunks/chunk_edit.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
@@ -65,6 +66,8 @@ std::unexpected<Error> CommandIsDamaged() {
 // two joins could each keep the sibling that the other has dropped.
 void AddEqualSiblings(const Record& record, const PutVerb& verb, CausalContext* replaced) {
   const lattice::Sibling& put = verb.sibling;
+  // It would take the place of the value whose expiry it needs.
+  if (put.metadata.is_of_blind_update()) return;
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (types::IsString(sibling) && sibling.value == put.value &&
         lattice::ReadAsOne(sibling.metadata, put.metadata, verb.ignores_metadata) &&
@@ -142,7 +145,16 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
 Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view stored) {
   Result<Record> record = remove.seen.has_value() ? DecodeRecord(stored) : DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
-  record->Delete(remove.seen.has_value() ? *remove.seen : record->context());
+  const lattice::CausalContext& seen = remove.seen.has_value() ? *remove.seen : record->context();
+  const unsigned levels = std::max(types::ChunkLevels(seen), types::ChunkLevels(record->context()));
+  // The key's leader deletes a large collection as a whole, and refuses to drop several values.
+  if (levels > 0 && std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
+    record = DecodeRecord(stored);
+    if (!record.has_value()) return std::unexpected(record.error());
+    record->Delete(types::ContextOfLevels(levels));
+  } else {
+    record->Delete(seen);
+  }
   return EncodeRecord(*record);
 }
 
@@ -748,7 +760,12 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
   if (auto* remove = std::get_if<DeleteVerb>(&verb->action)) return ApplyDelete(*remove, stored);
   if (auto* remove = std::get_if<RemoveVerb>(&verb->action)) return ApplyRemove(*remove, stored);
   auto& join = std::get<JoinVerb>(verb->action);
-  if (join.replaces) return std::move(join.record);
+  // The usual case for a large record, which need not be parsed again.
+  if (join.of_draft && !join.of_draft->patch.empty() &&
+      BaseOfPatch(join.of_draft->patch) == RecordDigest(stored)) {
+    applied->patch = std::move(join.of_draft->patch);
+    return std::move(join.record);
+  }
   if (join.raise.counter != 0) {
     Result<std::string> joined = JoinRecords(&join, stored, newest, applied);
     if (!joined.has_value()) return joined;

@@ -88,6 +88,24 @@ class Rules(unittest.TestCase):
                 reached += [table.parts[name] for name in part.may_include if table.parts[name] not in reached]
             self.assertNotIn(feature, reached, f"{page} lets node/{folder}/ include a feature")
 
+    def test_an_include_against_the_order_of_the_server(self):
+        page = (ARCHITECTURE.replace("| `tests/` |", "| `server/` | the daemon | | | |\n| `tests/` |")
+                + "\nA folder of `server/` includes only those before it: `low/` `middle/`\n`high/`. Then `other/`.\n")
+        headers = {f"server/{folder}a.h": HEADER for folder in ("low/", "middle/", "high/", "high/inner/", "")}
+
+        def findings(folder, included):
+            including = {f"server/{folder}b.h": HEADER + f'#include "server/{included}a.h"\n'}
+            return self.findings(include_table_test, {"docs/internals/architecture.md": page, **headers, **including})
+        for folder, included in (("high/", "low/"), ("low/", "low/"), ("high/", "high/inner/"), ("", "high/inner/")):
+            self.assertEqual(findings(folder, included), [])
+        for folder, included, message in (("low/", "middle/", "server/low/ may not include server/middle/,"),
+                                          ("low/inner/", "high/inner/", "server/low/ may not include server/high/,"),
+                                          ("high/", "", "server/high/ may not include server/,"),
+                                          ("other/", "low/", "server/other/ has no place")):
+            found = findings(folder, included)
+            self.assertEqual(len(found), 1, found)
+            self.assertIn(message, found[0])
+
     def test_a_folder_with_too_many_files(self):
         def findings(folder, files):
             return self.findings(source_rules_test, {f"{folder}/{number}.txt": "" for number in range(files)})
@@ -131,15 +149,15 @@ class Rules(unittest.TestCase):
 
     def test_a_second_coroutine_type_in_the_server(self):
         for line in ("void await_suspend(Handle waiter);\n", "struct promise_type {};\n", "using promise_type = P;\n"):
-            self.fires(source_rules_test, "server/resp/task.h", HEADER + line, "use those of server/task.h")
-            for path in ("server/task.h", "client/client.h"):
+            self.fires(source_rules_test, "server/resp/task.h", HEADER + line, "use those of server/runtime/task.h")
+            for path in ("server/runtime/task.h", "client/client.h"):
                 self.assertEqual(self.findings(source_rules_test, {path: HEADER + line}), [])
 
     def test_a_part_of_the_memory_limit_outside_the_plan(self):
         def count(path, line):
             return sum("memory_plan.h" in finding for finding in self.findings(source_rules_test, {path: HEADER + line}))
         for line in ("auto bytes = *config_.memory_limit_bytes;\n", "auto bytes = plan_.limit / 8;\n"):
-            self.assertEqual((count("server/shard.h", line), count("server/config/plan.h", line)), (1, 0))
+            self.assertEqual((count("server/shard/shard.h", line), count("server/config/plan.h", line)), (1, 0))
 
     def test_a_run_that_depends_on_the_size_of_its_seed(self):
         def count(path, condition):

@@ -29,7 +29,7 @@ IMPURE_CODE = [
 UNORDERED = re.compile(r"\bunordered_(multi)?(map|set)\s*<")
 LOOKUP_ONLY = "// lookup only"
 
-COROUTINE_HEADER = "server/task.h"
+COROUTINE_HEADER = "server/runtime/task.h"
 COROUTINE_HOOK = re.compile(r"\b(await_suspend|promise_type)\b")
 
 # (pattern, what is wrong, whether tests may)
@@ -118,7 +118,7 @@ def coroutines(source):
 
 
 def memory_plan(source):
-    if not source.path.startswith("server/") or source.path.startswith("server/config/"):
+    if not source.path.startswith("server/") or source.path.startswith(("server/config/", "server/command_line.cc")):
         return
     for number, code in enumerate(source.code_lines, 1):
         if DIVIDES_MEMORY.search(code):

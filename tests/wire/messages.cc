@@ -232,10 +232,12 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           random->Chance(1, 2),
                           random->Chance(1, 2),
                           MakeBytes(random, 0, 100),
-                          {random->Below(3), random->Below(1000)}};
+                          {random->Below(3), random->Below(1000)},
+                          0,
+                          random->Chance(1, 2) ? NodeId{} : random->NextId<NodeId>()};
     case 3:
       return WriteReply{op, MakeOptionalError(random), random->Chance(1, 2),
-                        MakeBytes(random, 0, 300)};
+                        MakeBytes(random, 0, 300), random->Chance(1, 2)};
     case 4:
       return ForwardRequest{
           op,
@@ -346,8 +348,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                           .removal_round = op % 5,
                           .urgent = op % 3 == 0};
     case 20:
-      return QuietReply{op, random->Chance(1, 2), MakeNumber(random),
-                        std::vector<uint64_t>(op % 3, op), op % 5};
+      return QuietReply{op, std::vector<uint64_t>(op % 3, MakeNumber(random)), op % 5};
     case 21:
       return FencePassed{op, random->NextId<NodeId>(),
                          std::vector<FencePassed::Fence>(op % 3, {op, NodeId{1, op}})};
@@ -374,7 +375,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 27:
       return SweepReply{op, MakeBytes(random, 0, kSweepKeysMax)};
     case 28:
-      return CountRequest{op, MakeBytes(random, 1, 64), static_cast<uint32_t>(op % 7)};
+      return CountRequest{op, MakeBytes(random, 1, 64), static_cast<uint32_t>(op % 7),
+                          WallTime(WallTime::duration(op % 5))};
     case 29:
       return CountReply{op, random->Chance(1, 2), MakeBytes(random, 0, 3000)};
     case 30:

@@ -77,7 +77,7 @@ Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& re
   std::string bytes;
   for (const uint64_t epoch : reply.epochs) AppendVarint(&bytes, epoch);
   const auto epochs = ToBytes(builder, bytes);
-  return flat::CreateQuietReply(*builder, reply.quiet, reply.epoch, epochs, reply.removal_round);
+  return flat::CreateQuietReply(*builder, epochs, reply.removal_round);
 }
 
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed) {
@@ -119,7 +119,8 @@ Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& re
 
 Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request) {
   const auto bucket = ToBytesAlways(builder, request.bucket);
-  return flat::CreateCountRequest(*builder, bucket, request.epoch);
+  return flat::CreateCountRequest(*builder, bucket, request.epoch,
+                                  request.log_time.time_since_epoch().count());
 }
 
 Offset<flat::CountReply> ToBody(FlatBufferBuilder* builder, const CountReply& reply) {
@@ -254,10 +255,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::QuietRequest& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat) {
-  QuietReply reply{.op = op,
-                   .quiet = flat.quiet(),
-                   .epoch = flat.epoch(),
-                   .removal_round = flat.removal_round()};
+  QuietReply reply{.op = op, .removal_round = flat.removal_round()};
   for (ByteReader reader(FromBytes(flat.epochs())); !reader.AtEnd();) {
     reply.epochs.push_back(reader.Varint());
     if (!reader.ok() || reply.epochs.size() > UINT16_MAX) return Malformed("list of epochs");
@@ -309,8 +307,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat) {
-  return CountRequest{
-      .op = op, .bucket = std::string(FromBytes(flat.bucket())), .epoch = flat.epoch()};
+  return CountRequest{.op = op,
+                      .bucket = std::string(FromBytes(flat.bucket())),
+                      .epoch = flat.epoch(),
+                      .log_time = WallTime(WallTime::duration(flat.log_time_ms()))};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountReply& flat) {

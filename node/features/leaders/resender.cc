@@ -25,7 +25,8 @@ bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
     const bool has_leader = bucket.one_order() || request.bucket.starts_with(ring::kTogetherPrefix);
     if (request.connection == 0 || !has_leader) return false;
   }
-  // A rollback needs every acknowledged write on another replica, and the journal in the log.
+  // The leader stores a command with an id only after another node has it, which w = 1 must not
+  // wait for. A leader of version 0.6 takes it back instead, which needs its journal on disk.
   return bucket.one_order() ||
          (quorum.w >= 2 &&
           bucket.durability.value_or(node_.options.durability) != storage::Durability::kMemory);
@@ -77,8 +78,7 @@ void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeRequest&
   if (operations.full()) return context.counters.Add(Count::kRefusedBusy);
   // The batch may have reached only a new replica, which the sender does not know to ask. Without
   // the leader's life, nothing is revoked.
-  const ring::PartitionTable* const table = node_.view.layouts->table();
-  if (table != nullptr && request.epoch < table->target_epoch()) request.life = 0;
+  if (request.epoch < node_.view.layouts->table().target_epoch()) request.life = 0;
   const uint64_t op = operations.NextId();
   auto& made = operations.Make<ServedOutcome>(op, from, std::move(request));
   operations.Settle(op, made, made.Begin(context));

@@ -8,9 +8,9 @@
 
 #include "base/text/text.h"
 #include "server/api/http/http_message.h"
-#include "server/clock.h"
-#include "server/detached_call.h"
 #include "server/net/socket_address.h"
+#include "server/runtime/clock.h"
+#include "server/runtime/detached_call.h"
 
 namespace eddy::server {
 
@@ -69,15 +69,6 @@ bool HttpHosts::Knows(std::string_view host) const {
   return !host.contains('.') || name == "localhost" || name.ends_with(".localhost") ||
          NumericAddress(name, 0, &address) || std::ranges::find(names_, name) != names_.end() ||
          hosts_file_->Has(name);
-}
-
-std::vector<std::string> SplitNames(std::string_view text) {
-  std::string spaced(text);
-  std::ranges::replace(spaced, ',', ' ');
-  std::istringstream words(spaced);
-  std::vector<std::string> names;
-  for (std::string word; words >> word;) names.push_back(word);
-  return names;
 }
 
 }  // namespace eddy::server

@@ -110,7 +110,8 @@ const RespBatchLimits* RespClients::BatchingOfCache(uint32_t database) {
       std::min<uint64_t>(limits.bytes_max, size_limits_.Of(database).bytes / kBatchesInCache);
   limits.is_cache = true;
   limits.bytes_of_command = RespBatchLimits::kBytesOfKey / 2;
-  limits.takes_all_writes = events_.any();
+  limits.evicts = size_limits_.Of(database).evicts();
+  limits.takes_all_writes = events_.any() && limits.evicts;
   return &limits;
 }
 

@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "server/admin/admin_table.h"
+#include "server/api/admin_table.h"
 #include "tests/server/members.h"
 
 namespace eddy::server {
@@ -91,6 +91,18 @@ TEST_F(AdminTest, NamesWhatIsWrong) {
     EXPECT_EQ(error.code, Code::kInvalidArgument) << wrong;
     EXPECT_THAT(error.text, HasSubstr("0 to 255"));
   }
+}
+
+// Another member may have accepted a change a moment ago.
+TEST_F(AdminTest, ACancellationWithdrawsAlsoTheChangesThatThisNodeHasNotHeardOf) {
+  const ring::Layout layout = LayoutOfThree();
+  for (const ring::Member& member : layout.members()) {
+    if (member.name == Self()) continue;
+    cluster_.PeerUp({}, member.id);
+    node_->PeerUp({}, member.id);
+  }
+  EXPECT_THAT(Refusal("cluster.cancel").text, HasSubstr("no change is in progress"));
+  EXPECT_NE(cluster_.log().Find("any waiting changes are withdrawn"), nullptr);
 }
 
 TEST_F(AdminTest, ShowsTheHintsByOwner) {

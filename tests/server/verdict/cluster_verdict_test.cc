@@ -15,8 +15,8 @@
 
 #include "ring/machine.h"
 #include "ring/planner.h"
-#include "server/admin/bucket_rules.h"
 #include "server/admin/changes/region_checks.h"
+#include "server/monitor/bucket_rules.h"
 #include "tests/server/verdict/node_network.h"
 
 namespace eddy::server {
@@ -147,7 +147,7 @@ wire::ClientRequest PutInDrawn(const std::string& bucket, const std::string& key
 insight::BucketRules RulesAsSent(const ring::Layout& layout, const node::BucketTable& table,
                                  BucketNaming naming = BucketNaming::kShown) {
   const ring::LayoutHistory history(layout);
-  const auto rules = BucketRulesOf(&history, layout.version(), table, naming);
+  const auto rules = BucketRulesOf(&history, table, naming);
   return insight::BucketRulesFromJson(insight::ToJson(rules.value())).value();
 }
 
@@ -287,6 +287,24 @@ TEST_F(BucketVerdictTest, NamesTheStandardBucketsTooWhenTheyLackAQuorum) {
   for (const insight::BucketTrouble& trouble : insight::TroublesOf(verdict.buckets)) {
     EXPECT_THAT(verdict.health.headline, HasSubstr(insight::AsSentence(trouble.text)));
   }
+}
+
+// A write waits for that region only briefly.
+TEST_F(BucketVerdictTest, ServesWritesWhileTheRegionThatABucketMovesToIsDown) {
+  layout_ = PlanOfMembers({{.name = "n1", .region = "eu"}, {.name = "n2", .region = "us"}});
+  NodeNetwork network(layout_, table_);
+  network.Stop(layout_.members()[1].id);
+  ring::LayoutHistory history(layout_);
+  const auto next = ring::PlanLayout(
+      {.members = layout_.members(), .partition_bits = kDrawnPartitionBits, .previous = &layout_});
+  ASSERT_TRUE(history.Add(ring::Target{.layout = next.value().layout}));
+  ASSERT_TRUE(table_.Set("orders", {.regions = {{"us", 1}}}));
+  table_.SetBefore(/*since=*/2, {{"orders", 3}}, {{"orders", {{"eu", 1}}}});
+  const insight::BucketRules rules =
+      BucketRulesOf(&history, layout_.version(), table_, BucketNaming::kShown).value();
+  const insight::BucketClass& orders = *std::ranges::find_if(
+      rules.classes, [](const auto& each) { return std::ranges::count(each.names, "orders") > 0; });
+  EXPECT_EQ(ServiceOf(rules, orders, network.Views()).at(0).writes, Service::kServed);
 }
 
 TEST_F(BucketVerdictTest, CountsTheCoresOfAMachineAsOneNode) {

@@ -1,3 +1,4 @@
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -7,6 +8,7 @@
 
 #include "ring/planner.h"
 #include "server/admin/changes/new_losses.h"
+#include "server/admin/changes/region_checks.h"
 
 namespace eddy::server {
 namespace {
@@ -75,9 +77,9 @@ TEST_F(RegionLossTest, WritesCountInTheRegionThatABucketIsLeaving) {
   table_.SetBefore(2, {{"orders", 3}}, {{"orders", {{"eu", 3}, {"us", 1}}}});
   ChangeTo(members);
   // The two that are lost had not switched their reads, and took writes in eu.
-  for (const uint64_t number : {3U, 4U}) {
-    history_.Advance({1, number}, {.acked = 2, .synced = 2, .reading = 2});
-  }
+  std::vector<uint32_t> all(history_.newest().partition_count());
+  std::iota(all.begin(), all.end(), 0U);
+  history_.Apply({.switched = all});
   ChangeTo({MemberIn("us", 3), MemberIn("eu", 4)});
   EXPECT_TRUE(Lost().Contains("orders"));
 }
@@ -132,6 +134,20 @@ TEST_F(RegionLossTest, PartitionsThatALeavingMemberStillServesOutliveTheRestOfIt
   const ring::BucketLoss loss = Lost().Of("patients");
   EXPECT_FALSE(loss.empty());
   EXPECT_FALSE(loss.is_whole());
+}
+
+// A move of the bucket would wait for the lost member.
+TEST_F(RegionLossTest, ARefusedRemovalProposesToKeepTheLeavingMemberOfItsRegion) {
+  ring::Member leaver = MemberIn("eu", 2);
+  leaver.weight = 0;
+  leaver.leaving = true;
+  ChangeTo({MemberIn("eu", 1), leaver, MemberIn("us", 3)});
+  const ring::Layout& before = history_.newest();
+  const auto after =
+      ring::PlanLayout({.members = {leaver, MemberIn("us", 3)}, .previous = &before});
+  const Status checked = CheckRegionsOfLayout(before, after.value().layout, table_);
+  ASSERT_FALSE(checked.has_value());
+  EXPECT_THAT(checked.error().text, ::testing::HasSubstr("'eddyctl cluster set-weight n2 100'"));
 }
 
 TEST_F(RegionLossTest, AReopenedBucketIsNotMarkedAgain) {

@@ -71,7 +71,6 @@ enum class PlantedBug : uint16_t {
   kColdIsEmpty,         // a row that is not in memory is taken for an empty one
   kScanEndsEarly,       // a scan that meets a row it cannot read ends as if there were no more
   kSlowAskedFirst,      // replicas are asked in the order of the ring, however slow
-  kReportAhead,         // a node says that it goes by a layout which its view does not have yet
   kFoundUnasked,        // a first seed that has lost its disk founds a cluster and asks nobody
   kSettingsMute,        // members do not tell each other the settings
   kSettingsForgotten,   // a restart forgets the settings
@@ -92,6 +91,8 @@ enum class PlantedBug : uint16_t {
   kSessionForgotten,    // a node does not heed what a session has seen through others
   kChunksUnnoticed,     // a first owner keeps its counts when a hint or a repair brings it a chunk
   kSummarySkipped,      // a page of chunk summaries lacks its last
+  kTidyingCopies,       // a leader gives a new dot to an element that lies in two records
+  kDeleteInSteps,       // the first batch of a large delete does not note it
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -127,15 +128,17 @@ enum class PlantedBug : uint16_t {
   kCountsExpired,      // the counts of keys do not notice that time passes
   kFlushDropped,       // a flush stores nothing in the chunks, and then removes the log
   kReceiptsDropped,    // a batch travels without the receipts of its commands
-  kRevocationUntold,   // a restarted leader does not learn that its last batches were revoked
-  kResendUnnamed,      // a command is sent to a linearizable key again without its id
-  kResendUnordered,    // the id of a command does not tell its connection
-  kReturnUnheard,      // a node goes on leading the keys that a restarted peer has taken back
-  kFallbackAtOnce,     // a fallback node replaces a replica that is only slow
-  kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
-  kSetErasesLater,     // a SET wins over every change that has not seen it, however late
+  kStoredBeforeArrival,  // a leader stores a command that no other node has received
+  kResendUnnamed,        // a command is sent to a linearizable key again without its id
+  kResendUnordered,      // the id of a command does not tell its connection
+  kReturnUnheard,        // a node goes on leading the keys that a restarted peer has taken back
+  kFallbackAtOnce,       // a fallback node replaces a replica that is only slow
+  kDerivedIsNew,         // a value that a command derives from the key ranks like a new SET
+  kSetErasesLater,       // a SET wins over every change that has not seen it, however late
   kRunsBehindFailure,  // a connection does not notice a temporary error, and runs what is behind it
   kExpiryIsValue,      // a change of the expiry writes the value again
+  kGroupKeepsOnlyId,   // a consumer group remembers only the last id that it has delivered
+  kBlindUpdateLasts,   // a blind update does not take the expiry of its siblings
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
   kRemovalsUntold,        // nobody tells an old disk that tombstones were removed since
@@ -164,7 +167,6 @@ enum class PlantedBug : uint16_t {
   kOrderUnjudged,         // a change begins whichever members are down
   kForceSkipsCopy,        // a member that answers is removed without a handover
   kCancelKeepsOrders,     // a cancellation ignores the changes that wait
-  kCancelKeepsLayout,     // a cancelled layout needs its quorum until all members answer
   kQuorumLossUnmarked,    // only the loss of all replicas is marked
   kListEmptiedByMove,     // the list of losses is emptied without a verification
   kFourLayoutsOnly,       // no member is removed while four layouts are live
@@ -184,7 +186,6 @@ enum class PlantedBug : uint16_t {
   kRemovalNotSaved,       // a row that is reaped or handed over has no image
   kHintsNotSaved,         // hints have no images
   kOwnRowsNotSaved,       // transaction records and log rows have no images
-  kRollbackSavesRow,      // a rollback saves the revoked row
   kOutlineSavedAsImage,   // the image of a large record lacks its values
   kDropStopsSaving,       // dropping a bucket switches its history off
   kShortHistoryUsed,      // a node is rewound although it has dropped the pages
@@ -216,7 +217,6 @@ enum class PlantedBug : uint16_t {
   kHomeReturnsEarly,       // a region runs a bucket before the former home's writes arrive
   kDropWithoutRegion,      // parcels leave out the records of a closed bucket
   kRetryAbroad,            // a client repeats a write in another region
-  kStrandedWriteCrosses,   // a write crosses before a second replica has it
   kClaimsUnheard,          // a region does not hear that another one runs a bucket
   kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
   kNeighbourForgotten,     // a node speaks for its region without a neighbour that others reach
@@ -305,6 +305,7 @@ enum class PlantedBug : uint16_t {
   kGenerationLost,       // a page of records does not show which were written after a clearing
   kSummaryIgnoresClearing,  // a chunk index counts the chunks that a clearing has deleted
   kListingMissesChange,     // KEYS is not corrected by the writes during its walk
+  kListingByOwnClock,       // listings and counts do not use the log's time
   kBatchFollowsPartial,     // a batch runs although its predecessor has stopped early
   kReplyInLaterEntry,       // a new leader finds an entry without its long replies
   kRowKeepsReplies,         // every vote carries all unconfirmed replies and messages
@@ -389,7 +390,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "cold-is-empty",
                         "scan-ends-early",
                         "slow-asked-first",
-                        "report-ahead",
                         "found-unasked",
                         "settings-mute",
                         "settings-forgotten",
@@ -410,6 +410,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "session-forgotten",
                         "chunks-unnoticed",
                         "summary-skipped",
+                        "tidying-copies",
+                        "delete-in-steps",
                         "reserved-for-ever",
                         "digests-unheard",
                         "misfit-acked",
@@ -445,7 +447,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "counts-expired",
                         "flush-dropped",
                         "receipts-dropped",
-                        "revocation-untold",
+                        "stored-before-arrival",
                         "resend-unnamed",
                         "resend-unordered",
                         "return-unheard",
@@ -454,6 +456,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "set-erases-later",
                         "runs-behind-failure",
                         "expiry-is-value",
+                        "group-keeps-only-id",
+                        "blind-update-lasts",
                         "tokens-rounded",
                         "generation-unchecked",
                         "removals-untold",
@@ -480,7 +484,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "order-unjudged",
                         "force-skips-copy",
                         "cancel-keeps-orders",
-                        "cancel-keeps-layout",
                         "quorum-loss-unmarked",
                         "list-emptied-by-move",
                         "four-layouts-only",
@@ -499,7 +502,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "removal-not-saved",
                         "hints-not-saved",
                         "own-rows-not-saved",
-                        "rollback-saves-row",
                         "outline-saved-as-image",
                         "drop-stops-saving",
                         "short-history-used",
@@ -530,7 +532,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "home-returns-early",
                         "drop-without-region",
                         "retry-abroad",
-                        "stranded-write-crosses",
                         "claims-unheard",
                         "vote-ignored",
                         "neighbour-forgotten",
@@ -613,6 +614,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "generation-lost",
                         "summary-ignores-clearing",
                         "listing-misses-change",
+                        "listing-by-own-clock",
                         "batch-follows-partial",
                         "reply-in-later-entry",
                         "row-keeps-replies",
@@ -676,68 +678,46 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 }
 
 // Too few seeds expose these, so a scenario names each after "fails with".
-inline constexpr std::array kBugsOfScenarios = {PlantedBug::kRemovalsUntold,
-                                                PlantedBug::kAgreedTimeForgotten,
-                                                PlantedBug::kOldDiskDiscards,
-                                                PlantedBug::kZonesIgnored,
-                                                PlantedBug::kJournalIgnoresGap,
-                                                PlantedBug::kHeldUntold,
-                                                PlantedBug::kSubtreeSameAlways,
-                                                PlantedBug::kForgetHistory,
-                                                PlantedBug::kHintUnacked,
-                                                PlantedBug::kHintAsOwn,
-                                                PlantedBug::kDamageForgotten,
-                                                PlantedBug::kScriptUnvoted,
-                                                PlantedBug::kHolderHidden,
-                                                PlantedBug::kReservedForEver,
-                                                PlantedBug::kResignationUntold,
-                                                PlantedBug::kAddSkipsPresent,
-                                                PlantedBug::kReceiptsDropped,
-                                                PlantedBug::kRevocationUntold,
-                                                PlantedBug::kResendUnnamed,
-                                                PlantedBug::kResendUnordered,
-                                                PlantedBug::kFallbackAtOnce,
-                                                PlantedBug::kGroupUnrecorded,
-                                                PlantedBug::kGenerationUnchecked,
-                                                PlantedBug::kRoundFloorLost,
-                                                PlantedBug::kLeaveAwaited,
-                                                PlantedBug::kReconnectionTrusted,
-                                                PlantedBug::kReturnsAtOnce,
-                                                PlantedBug::kBeaconVouchesForDisk,
-                                                PlantedBug::kAckBeforeSync,
-                                                PlantedBug::kLeadsByOwnView,
-                                                PlantedBug::kLogUnsynced,
-                                                PlantedBug::kLogReadUnconfirmed,
-                                                PlantedBug::kLeaveUnheard,
-                                                PlantedBug::kGroupRepeats,
-                                                PlantedBug::kLogReadTorn,
-                                                PlantedBug::kLogDroppedAtOnce,
-                                                PlantedBug::kFormatUntold,
-                                                PlantedBug::kFilterLooksEmpty,
-                                                PlantedBug::kHintOfUndecidedEntry,
-                                                PlantedBug::kHintCountsAsVote,
-                                                PlantedBug::kGrowthUnreserved,
-                                                PlantedBug::kReserveIgnored,
-                                                PlantedBug::kNoFence,
-                                                PlantedBug::kFenceInMemory,
-                                                PlantedBug::kCopyBeforeFence,
-                                                PlantedBug::kLeaverSkipped,
-                                                PlantedBug::kWritesOldOnly,
-                                                PlantedBug::kEarlierReportCounts,
-                                                PlantedBug::kAllAcknowledge,
-                                                PlantedBug::kSwitchTogether,
-                                                PlantedBug::kHintKeepsEpoch,
-                                                PlantedBug::kJoinOrderRepeated};
+inline constexpr std::array kBugsOfScenarios = {
+    PlantedBug::kRemovalsUntold,       PlantedBug::kAgreedTimeForgotten,
+    PlantedBug::kOldDiskDiscards,      PlantedBug::kZonesIgnored,
+    PlantedBug::kJournalIgnoresGap,    PlantedBug::kHeldUntold,
+    PlantedBug::kSubtreeSameAlways,    PlantedBug::kForgetHistory,
+    PlantedBug::kHintUnacked,          PlantedBug::kHintAsOwn,
+    PlantedBug::kDamageForgotten,      PlantedBug::kScriptUnvoted,
+    PlantedBug::kHolderHidden,         PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold,    PlantedBug::kAddSkipsPresent,
+    PlantedBug::kTidyingCopies,        PlantedBug::kDeleteInSteps,
+    PlantedBug::kReceiptsDropped,      PlantedBug::kStoredBeforeArrival,
+    PlantedBug::kResendUnnamed,        PlantedBug::kResendUnordered,
+    PlantedBug::kFallbackAtOnce,       PlantedBug::kGroupUnrecorded,
+    PlantedBug::kGenerationUnchecked,  PlantedBug::kRoundFloorLost,
+    PlantedBug::kLeaveAwaited,         PlantedBug::kReconnectionTrusted,
+    PlantedBug::kReturnsAtOnce,        PlantedBug::kBeaconVouchesForDisk,
+    PlantedBug::kAckBeforeSync,        PlantedBug::kLeadsByOwnView,
+    PlantedBug::kLogUnsynced,          PlantedBug::kLogReadUnconfirmed,
+    PlantedBug::kLeaveUnheard,         PlantedBug::kGroupRepeats,
+    PlantedBug::kLogReadTorn,          PlantedBug::kLogDroppedAtOnce,
+    PlantedBug::kFormatUntold,         PlantedBug::kFilterLooksEmpty,
+    PlantedBug::kHintOfUndecidedEntry, PlantedBug::kHintCountsAsVote,
+    PlantedBug::kGrowthUnreserved,     PlantedBug::kReserveIgnored,
+    PlantedBug::kGroupKeepsOnlyId,     PlantedBug::kBlindUpdateLasts,
+    PlantedBug::kListingByOwnClock,    PlantedBug::kNoFence,
+    PlantedBug::kFenceInMemory,        PlantedBug::kCopyBeforeFence,
+    PlantedBug::kLeaverSkipped,        PlantedBug::kWritesOldOnly,
+    PlantedBug::kEarlierReportCounts,  PlantedBug::kAllAcknowledge,
+    PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
+    PlantedBug::kJoinOrderRepeated};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {
     PlantedBug::kArchiveUnwritten,   PlantedBug::kBackfillSkipsDeleted,
     PlantedBug::kBackfillUnfenced,   PlantedBug::kPageHidesTombstones,
     PlantedBug::kPageListsOnce,      PlantedBug::kPageTrustsUnsettled,
-    PlantedBug::kRollbackSavesRow,   PlantedBug::kMarksInMemory,
-    PlantedBug::kOnlyLeaderMarks,    PlantedBug::kFloorUnchecked,
-    PlantedBug::kEnableWithoutVotes, PlantedBug::kCloseWithoutScan,
-    PlantedBug::kBatchUnconditional, PlantedBug::kUntrimmedNotCarried};
+    PlantedBug::kMarksInMemory,      PlantedBug::kOnlyLeaderMarks,
+    PlantedBug::kFloorUnchecked,     PlantedBug::kEnableWithoutVotes,
+    PlantedBug::kCloseWithoutScan,   PlantedBug::kBatchUnconditional,
+    PlantedBug::kUntrimmedNotCarried};
 
 // These need a cut inside a region, as in tests/simulator/regions/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

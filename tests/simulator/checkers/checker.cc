@@ -90,6 +90,13 @@ uint64_t Checker::LossesOf(KeyIndex key, uint8_t n) const {
   return losses;
 }
 
+bool Checker::MeetsMove(const Operation& operation) const {
+  if (!layouts_) return false;
+  // A node may have restarted with older layouts meanwhile.
+  const uint64_t oldest = std::min(operation.oldest_layout, layouts_->oldest_in_use());
+  return layouts_->has_moved_since(operation.key, oldest);
+}
+
 uint64_t Checker::AllLossesOf(KeyIndex key) const {
   uint64_t losses = 0;
   for (uint8_t node = 0; node < plan_.nodes; ++node) losses += LossesAt(key, NodeIndex{node});
@@ -137,6 +144,7 @@ void Checker::Invoked(uint64_t number, KeyIndex key, const wire::ClientRequest& 
   operation.key = key;
   operation.at = ++clock_;
   operation.time = world_->now;
+  if (layouts_) operation.oldest_layout = layouts_->oldest_in_use();
   operation.must_fail = must_fail;
   if (must_fail) return;
 
@@ -216,7 +224,7 @@ void Checker::Answered(uint64_t number, const wire::ClientReply& reply) {
   }
   const uint8_t owners = operation.kind == Kind::kGet ? operation.quorum.pr : operation.quorum.pw;
   // While lists change a reply counts where fewest are behind it.
-  const bool too_few = reply.primaries < owners && !plan_.MembersChange();
+  const bool too_few = reply.primaries < owners && !MeetsMove(operation);
   if (too_few || reply.primaries > reply.answered) {
     return Fail(fmt::format("{}: {} of the {} that answered are primary replicas, where {} must be",
                             Name(number), reply.primaries, reply.answered, owners));
@@ -237,7 +245,7 @@ void Checker::Ended(uint64_t number) {
     return;
   }
   operation.refused = !operation.done && !operation.open_outcomes;
-  if (operation.refused && !operation.writes.empty() && plan_.network.ordered) {
+  if (operation.refused && !operation.writes.empty()) {
     Fail(fmt::format("{}: reported as not done, and applied as {}", Name(number),
                      Describe(keys_[operation.key.value].writes[operation.writes[0]].dot)));
   }
@@ -277,7 +285,7 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
       operation.value_bytes != sibling.value.size()) {
     return Fail(fmt::format("n{} stored the value of {} elsewhere", at.value, Name(*number)));
   }
-  if (operation.must_fail || (operation.refused && plan_.network.ordered)) {
+  if (operation.must_fail || operation.refused) {
     Fail(fmt::format("{}: reported as not done, and then applied as {}", Name(*number),
                      Describe(sibling.dot)));
   }
@@ -328,14 +336,14 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
   if (sibling.expires_at != lattice::Sibling::kNever) key.expiring.push_back(index);
 
   operation.writes.push_back(index);
-  // Packets that are repeated ask more often than clients do, and a small memory forgets who asked.
+  // A small memory forgets who asked.
   const bool remembers = plan_.node.recent_requests_max == node::NodeOptions{}.recent_requests_max;
   const std::pair coordinator(at, life);
   if (remembers &&
       std::ranges::find(operation.coordinators, coordinator) != operation.coordinators.end()) {
     Fail(fmt::format("{}: n{} made two dots of it", Name(*number), at.value));
   }
-  if (remembers && plan_.network.ordered && operation.writes.size() > operation.attempts) {
+  if (remembers && operation.writes.size() > operation.attempts) {
     Fail(fmt::format("{}: {} dots of {} attempts", Name(*number), operation.writes.size(),
                      operation.attempts));
   }

@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/hash.h"
+#include "tests/simulator/machines.h"
 
 namespace eddy::sim {
 
@@ -20,7 +21,7 @@ void RefusalChecker::Submitted(const wire::ClientRequest& request) {
   const bool overwrites =
       put->context.empty() && bucket->properties.conflict == node::Conflict::kLastWriter;
   if (overwrites || request.quorum.pw.value_or(bucket->properties.pw) > 0 ||
-      !plan_.machine_of.empty() || !plan_.network.ordered) {
+      !plan_.machine_of.empty()) {
     return;
   }
   submissions_.emplace(Hash64(put->value), Submission{.request = request.id, .at = world_.now});
@@ -41,6 +42,10 @@ void RefusalChecker::Applied(NodeIndex at, const AppliedWrite& write) {
 void RefusalChecker::Sent(NodeIndex from, NodeIndex to, const wire::PeerMessage& message) {
   if (const auto* const reply = std::get_if<wire::ForwardReply>(&message))
     return Answered(from, reply->reply);
+  if (const auto* const notice = std::get_if<wire::FailureNotice>(&message);
+      notice != nullptr && notice->kind == wire::FailureNotice::Kind::kHung) {
+    return PeerDown(from, Machines::IndexOf(notice->node));
+  }
   const auto* const write = std::get_if<wire::WriteRequest>(&message);
   if (write == nullptr || write->background) return;
   std::map<uint64_t, Put>& puts = puts_[from.value];
@@ -56,7 +61,7 @@ void RefusalChecker::Sent(NodeIndex from, NodeIndex to, const wire::PeerMessage&
 
 void RefusalChecker::Delivered(NodeIndex to, NodeIndex from, const wire::PeerMessage& message) {
   const auto* const reply = std::get_if<wire::WriteReply>(&message);
-  if (reply == nullptr || reply->error) return;
+  if (reply == nullptr || reply->error || reply->is_arrival) return;
   const auto found = puts_[to.value].find(reply->op);
   if (found == puts_[to.value].end()) return;
   Put& put = found->second;

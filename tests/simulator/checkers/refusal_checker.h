@@ -2,7 +2,8 @@
 // watches the coordinator's messages, and fails if the coordinator reports too few copies although
 // W nodes had confirmed theirs. A coordinator that gives up before the deadline must also count
 // itself, the nodes that confirm later, and those that it has sent a hint without asking for an
-// answer. A node does not count once the coordinator has lost its connection to it.
+// answer. A node does not count once the coordinator has lost its connection to it, or has found
+// that it hangs.
 //
 // It leaves out the puts that need more than W nodes: those with `pw`, with a second round, with
 // cores, or during a move, which the verdict of `--drawn-states` covers.

@@ -14,7 +14,7 @@ SessionJudge::SessionJudge(const Plan& plan) : random_(plan.seed ^ 0x73657373) {
 }
 
 bool SessionJudge::MayWatch(const Plan& plan) {
-  return plan.network.ordered && !plan.MembersChange() &&
+  return !plan.faults.every[static_cast<size_t>(Fault::kWipe)] &&
          !plan.faults.every[static_cast<size_t>(Fault::kRot)];
 }
 

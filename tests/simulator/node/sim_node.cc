@@ -168,6 +168,7 @@ bool SimNode::Start() {
   node_ = std::make_unique<node::Node>(options, buckets_, member_,
                                        move_bugs_.FirstView(cluster_->View()), *std::move(identity),
                                        random_.Fork());
+  if (cluster_->layouts() != nullptr) oldest_layout_ = cluster_->layouts()->oldest().version();
   node_->NoRoom(disk_full_);
   if (setting_.plan->seed % 2 == 1) node_->SetKeyEvents(&subscriber_);
   node_->SetLocalReader(
@@ -213,8 +214,6 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   }
   if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
   if (IsOld()) options.newest_format = storage::kCommonFormatMin;
-  options.moves_by_partition =
-      !move_bugs_.NeedsWholeRing() && (life_ > 1 || !setting_.plan->BeginsWithWholeRing());
   if (replaces_) options.replaces = member_.name;
   storage::Identity stored = identity;
   if (setting_.bug == PlantedBug::kAgreedTimeForgotten) stored.agreed_time = {};
@@ -308,6 +307,7 @@ void SimNode::Stop() {
   reports_.clear();
   turns_.reset();
   trees_.reset();
+  arrival_checker_ = {};
   stopping_ = false;
   paused_until_ = {};
   verbs_.clear();
@@ -480,6 +480,7 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   const auto* const news = std::get_if<wire::LayoutNews>(&message);
   const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
+  arrival_checker_.NoteReceived(message);
   if (cluster::IsOfCluster(message)) {
     if (!cluster::IsGossip(message) && node_->Distrusts(from)) return;
     cluster_->Receive(MachineNow(), from, std::move(message));
@@ -542,7 +543,7 @@ void SimNode::OnEvent(const Event& event) {
     case Event::Kind::kTick:
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
-      TickAdmin();
+      if (admin_ && views_.empty()) admin_->Tick(ProcessNow());
       for (const ring::LayoutChange& order : move_bugs_.RepeatedOrders()) {
         static_cast<void>(cluster_->Order({&order, 1}));
       }
@@ -553,7 +554,7 @@ void SimNode::OnEvent(const Event& event) {
            .syncing_for = syncing_ ? MachineNow().monotonic - sync_began_at_ : Duration{},
            .syncs = turns_->counters().syncs,
            .last_sync = last_sync_});
-      if (HasTable()) {
+      if (layouts() != nullptr) {
         for (auto& [from, notice] : move_bugs_.MadeUpNotices(*layouts(), id())) {
           node_->Receive(ProcessNow(), from, std::move(notice));
         }
@@ -626,6 +627,7 @@ void SimNode::TakeView() {
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
+  if (news.view.layouts) oldest_layout_ = news.view.layouts->oldest().version();
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }
@@ -636,14 +638,6 @@ void SimNode::TakeReport() {
   PlantInReport(&report);
   if (!admin_) cluster_->Follow(report);
   Perform();
-}
-
-void SimNode::TickAdmin() {
-  if (admin_) {
-    if (views_.empty()) admin_->Tick(ProcessNow());
-  } else if (cluster_->CancelledChangeEnding() == cluster::CancellationEnd::kSafe) {
-    cluster_->EndCancelledChange(ProcessNow());
-  }
 }
 
 wire::AdminReply SimNode::CallAdmin(const wire::AdminRequest& request) {
@@ -660,9 +654,8 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
         notice->reports.clear();
         notice->clock = {};
       }
-      if (const std::string_view wrong = HintChecker::CheckSend(message); !wrong.empty()) {
-        setting_.listener->CheckerFailed(setting_.index, std::string(wrong));
-      }
+      ReportViolation(HintChecker::CheckSend(message));
+      ReportViolation(arrival_checker_.CheckSend(message));
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));

@@ -32,6 +32,7 @@
 #include "tests/simulator/bugs/move_bugs.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/bugs/region_bugs.h"
+#include "tests/simulator/checkers/arrival_checker.h"
 #include "tests/simulator/checkers/hint_checker.h"
 #include "tests/simulator/checkers/redis/row_checker.h"
 #include "tests/simulator/clock.h"
@@ -162,6 +163,8 @@ class SimNode {
   bool Settled() const;
   // The process copies back records that its disk has lost, and refuses reads of them meanwhile.
   bool IsUnderRepair() const { return node_->health_figures().damaged_ranges > 0; }
+  // The oldest layout by which it routes requests, or last did so; nullopt: it has known none.
+  std::optional<uint64_t> oldest_layout() const { return oldest_layout_; }
   // The node has heard that all members run this version.
   bool KnowsVersions() const {
     return running() && views_.empty() && cluster_->View().common_format == storage::kFormatVersion;
@@ -317,7 +320,6 @@ class SimNode {
   void ExchangeViews();
   void TakeView();
   void TakeReport();
-  void TickAdmin();
   void ArmTick();
   void CheckTables();
   // A node that is behind a removal of tombstones keeps all its values.
@@ -330,6 +332,8 @@ class SimNode {
   // True also if they are not known, or if a row cannot be read.
   bool TreesMatchRows(uint32_t partition) const;
   void TellReaped(const storage::StoreVerb& verb);
+  // Ignores an empty text.
+  void ReportViolation(std::string_view violation) const;
   void TakeVerb(storage::StoreVerb verb);
   void ScheduleTurn();
   void StoreTurn();
@@ -362,7 +366,6 @@ class SimNode {
   bool IsOld() const {
     return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
   }
-  bool HasTable() const { return layouts() != nullptr && layouts()->table() != nullptr; }
   node::ProgramOutput Run(const node::ProgramInput& input);
 
   const Setting setting_;
@@ -393,6 +396,7 @@ class SimNode {
   uint64_t life_ = 0;
   SimSubscriber subscriber_;
   RowChecker row_checker_;
+  ArrivalChecker arrival_checker_;
   HintChecker hint_checker_;
   std::set<uint64_t> published_early_;  // the numbers of messages, by an injected bug
   uint64_t reads_ = 0;
@@ -413,6 +417,7 @@ class SimNode {
   };
   std::deque<News> views_;
   std::deque<cluster::Report> reports_;
+  std::optional<uint64_t> oldest_layout_;
   uint64_t view_ = 0;           // of cluster_->views()
   uint64_t settings_told_ = 0;  // the version by which the last buckets were sent
   bool regions_told_ = false;   // with them

@@ -17,6 +17,7 @@
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_patch.h"
+#include "tests/simulator/bugs/chunk_bugs.h"
 #include "tests/simulator/bugs/leader_bugs.h"
 #include "tests/simulator/bugs/log_bugs.h"
 #include "tests/simulator/node/sim_node.h"
@@ -49,17 +50,17 @@ void SimNode::PlantInIdentity(storage::Identity* identity) {
 
 void SimNode::PlantInReport(cluster::Report* report) const {
   if (layouts() == nullptr) return;
-  if (HasTable()) move_bugs_.PlantInReport(*layouts(), *node_, report);
+  move_bugs_.PlantInReport(*layouts(), *node_, report);
   if (setting_.bug == PlantedBug::kDrainUnsent) report->emptied_by = layouts()->newest().version();
-  if (setting_.bug != PlantedBug::kReportAhead) return;
-  report->progress.acked = layouts()->newest().version();
-  report->progress.reading = report->progress.acked;
 }
 
 bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
   auto* put = std::get_if<storage::PutVerb>(&verb->action);
   auto* join = std::get_if<storage::JoinVerb>(&verb->action);
   switch (setting_.bug) {
+    case PlantedBug::kStoredBeforeArrival:
+      verb->draft_series = 0;
+      return true;
     case PlantedBug::kDropHint:
       if (join != nullptr && verb->hint_owner) join->record.clear();
       return true;
@@ -128,6 +129,14 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         if (UnpackWords(edit->words)->front().contains("EXPIRE")) edit->terms.writes_notes = false;
       }
       return true;
+    case PlantedBug::kGroupKeepsOnlyId:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->terms.tenure = 0;
+      return true;
+    case PlantedBug::kBlindUpdateLasts:
+      if (auto* blind = std::get_if<storage::PutVerb>(&verb->action)) {
+        blind->sibling.metadata = blind->sibling.metadata.WithBlindMark(false);
+      }
+      return true;
     case PlantedBug::kLeaderUnsynced:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->others.clear();
       return true;
@@ -154,6 +163,11 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
         change.front() = 0;  // the levels come first
         edit->words = PackWords(std::vector<std::string_view>{(*words)[0], (*words)[1], change});
       }
+      return true;
+    case PlantedBug::kTidyingCopies:
+    case PlantedBug::kDeleteInSteps:
+      PlantInChunkEdit(
+          setting_.bug, [this](const std::string& key) { return RecordOf(key); }, &random_, verb);
       return true;
     case PlantedBug::kFlushDropped:
       if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) {
@@ -380,9 +394,6 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kReceiptsDropped) {
     if (auto* write = std::get_if<wire::WriteRequest>(message)) write->receipts.clear();
   }
-  if (setting_.bug == PlantedBug::kRevocationUntold) {
-    if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->revoked_life = 0;
-  }
   if (setting_.bug == PlantedBug::kGenerationUnchecked) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->granted = true;
   }
@@ -419,9 +430,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   }
   if (setting_.bug == PlantedBug::kReapUnasked) {
     if (auto* reply = std::get_if<wire::QuietReply>(message)) {
-      reply->quiet = true;
-      reply->epoch = 1;
-      reply->epochs.clear();
+      reply->epochs.assign(ring::PartitionCount(setting_.plan->partition_bits), 1);
     }
   }
   if (setting_.bug == PlantedBug::kNoSync && std::holds_alternative<wire::TreeRequest>(*message)) {
@@ -437,13 +446,6 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kSegmentForgets) {
     auto* reply = std::get_if<wire::SegmentReply>(message);
     if (reply != nullptr && !reply->rows.empty()) reply->rows.pop_back();
-  }
-  if (setting_.bug == PlantedBug::kSyncedAtOnce || setting_.bug == PlantedBug::kRegionReadsEarly) {
-    if (auto* news = std::get_if<wire::LayoutNews>(message)) {
-      auto history = ring::LayoutHistory::Decode(news->history).value_or(*layouts());
-      history.Advance(member_.id, {.synced = history.newest().version()});
-      news->history = history.Encode();
-    }
   }
   if (setting_.bug == PlantedBug::kHandoverUnheard) {
     // Whatever the owner says, the record is gone, unless the disk fails just now.
@@ -470,7 +472,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     const ring::Member* const self = layouts()->newest().Find(id());
     if (self != nullptr && self->leaving) return false;
   }
-  if (HasTable()) move_bugs_.PlantInSend(*layouts(), id(), message);
+  if (layouts() != nullptr) move_bugs_.PlantInSend(*layouts(), id(), message);
   region_bugs_.PlantInSend(to, message);
   server_->table_bugs().PlantInSend(*message);
   return true;
@@ -504,7 +506,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
       news != nullptr && setting_.bug == PlantedBug::kFormatUntold) {
     news->common_format = 0;
   }
-  if (HasTable()) move_bugs_.PlantInMessage(*layouts(), id(), message);
+  if (layouts() != nullptr) move_bugs_.PlantInMessage(*layouts(), id(), message);
   PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {

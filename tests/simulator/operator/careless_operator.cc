@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include "server/admin/bucket_rules.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/doctor/diagnosis.h"
+#include "server/monitor/bucket_rules.h"
 #include "tests/simulator/operator/sim_admin.h"
 
 namespace eddy::sim {
@@ -270,7 +270,7 @@ void CarelessOperator::Cancel() {
     }
   }
   if (!answer || answer->at("changes").empty() || !is_only_change ||
-      asked->layouts()->ReadBySome() != oldest)
+      asked->layouts()->table().OldestServing() != oldest)
     return;
   const auto former = server::BucketRulesIn(asked->layouts()->oldest(), asked->buckets());
   const auto views = insight::ViewsOf(cluster_.Gather(asked));

@@ -121,6 +121,9 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
     words.Need("most");
     scenario_.hint_bytes_max = words.TakeNumber("how many bytes", 0, 1 << 30);
     words.Need("bytes");
+  } else if (words.Accept("tiny")) {
+    words.Need("chunks");
+    scenario_.has_tiny_chunks = true;
   } else if (words.Accept("deadline")) {
     scenario_.deadline = words.TakeTime();
   } else if (words.Accept("operations")) {
@@ -174,10 +177,13 @@ void ScenarioParser::ParseBucket(Words& words) {
       has.bytes_max = words.TakeNumber("bytes-max", 1, 1'000'000'000);
     } else if (word == "volatile-lru") {
       has.eviction = node::EvictionPolicy::kVolatileLru;
+    } else if (word == "noeviction") {
+      has.eviction = node::EvictionPolicy::kNoEviction;
     } else {
       words.Wrong(
           fmt::format("{} is no property of a bucket: those are n, r, w, pr, pw, lww, "
-                      "strict, linearizable, log, ttl, siblings-max, bytes-max and volatile-lru",
+                      "strict, linearizable, log, ttl, siblings-max, bytes-max, volatile-lru "
+                      "and noeviction",
                       Quoted(word)));
     }
   }

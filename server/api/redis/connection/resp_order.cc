@@ -154,8 +154,8 @@ std::optional<uint32_t> RespOrder::ReservationFor(size_t count) const {
     padded_bytes = std::max(padded_bytes, command.padded_bytes);
     has_programs |= command.program != nullptr && command.program->may_grow;
   }
-  // The node knows how to charge a single script.
-  if (padded_bytes == 0 && (!has_programs || count == 1)) return std::nullopt;
+  // The node estimates what a single script adds, and eviction corrects that.
+  if (padded_bytes == 0 && (!has_programs || (count == 1 && limits_->evicts))) return std::nullopt;
   return static_cast<uint32_t>(std::max(padded_bytes, reserved_bytes_));
 }
 

@@ -1,4 +1,4 @@
-// A client sends SET, which may fail. Two seconds or more after its reply, another client increments
+// A client sends SET, which may fail. Two seconds after its reply by every clock, another client increments
 // the key or appends to it, perhaps on the other side of a partition. If that is acknowledged, it
 // must show in the end.
 #include <chrono>
@@ -22,7 +22,8 @@ class LaterChangeJudge final : public RedisJudge {
       : context_(*context), random_(context->random()) {}
 
   void Step() override {
-    if (!set_.empty() && context_.now() >= set_.front().second + kClearlyLater) return Change();
+    const Duration later = kClearlyLater + 2 * context_.plan().clock_skew_max;
+    if (!set_.empty() && context_.now() >= set_.front().second + later) return Change();
     const std::string key = fmt::format("reset{}", ++keys_);
     context_.Ask({{"SET", key, "10"}}, [this, key](const RedisClients::Replies& /*replies*/) {
       set_.emplace_back(key, context_.now());

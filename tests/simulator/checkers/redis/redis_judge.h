@@ -61,6 +61,7 @@ std::unique_ptr<RedisJudge> MakeBatchJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeCounterJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeFeedJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeMemberJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeRemovalJudge(RedisContext* context);
 // Requires that no key is evicted or flushed.
 std::unique_ptr<RedisJudge> MakeSlotJudge(RedisContext* context);
 // These three require context->ordered().

@@ -60,8 +60,7 @@ class RangePageTest : public testing::Test {
 
   // Returns the row as a replica lists it that holds the same.
   wire::SegmentRow Store(const std::string& key, const Vote& vote, bool syncs = true) {
-    storage::StoreVerb verb{.key = key,
-                            .action = storage::JoinVerb{.record = vote.Encode(), .replaces = true}};
+    storage::StoreVerb verb{.key = key, .action = storage::JoinVerb{.record = vote.Encode()}};
     std::vector<storage::StoreResult> results;
     EXPECT_TRUE(bench_.store().Execute(&verb, storage::Tier::kDisk, &results));
     const uint64_t commit = bench_.store().Commit(&results);
