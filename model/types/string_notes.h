@@ -1,12 +1,12 @@
 // Orders the concurrent values of a string, so that a command does not undo a plain SET that was in
-// flight, and an older SET does not erase the command (docs/internals/decisions/last-writer-wins.md).
-// Pure.
+// flight, and an older SET does not erase the command
+// (docs/internals/decisions/last-writer-wins.md). Pure.
 //
 // A plain SET ranks by its timestamp. A value that a command derives from the key, such as the
 // result of APPEND or SET NX, ranks directly after its *origin*: the plain SET that it descends
-// from, or nothing. Increments and changes of expiry belong to one value. Each of these changes also
-// has a *horizon* (EditTerms::outranks_before): it prevails over the values that rank before that
-// time, although it has not seen them. Three kinds of notes record this:
+// from, or nothing. Increments and changes of expiry belong to one value. Each of these changes
+// also has a *horizon* (EditTerms::outranks_before): it prevails over the values that rank before
+// that time, although it has not seen them. Three kinds of notes record this:
 //
 //   note       where                                           contents
 //   origin     field 'o', with the dot after the value's       the later of the origin's timestamp

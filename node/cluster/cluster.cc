@@ -362,7 +362,7 @@ View Cluster::View() const {
   std::tie(view.stored_epoch, view.next_decision) = moves_published_;
   view.common_format = format_.value();
   view.doubts_time = clock().is_uncertain();
-  view.slowest_clock = clock().slowest();
+  view.slowest_offset = clock().slowest();
   view.is_kept = is_kept_;
   if (swim() == nullptr) return view;
   for (const gossip::MemberState& known : swim()->Members()) {

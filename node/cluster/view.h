@@ -39,7 +39,7 @@ struct View {
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
   bool doubts_time = false;
   // What the slowest of the members' wall clocks shows, less this node's monotonic clock.
-  std::optional<std::chrono::milliseconds> slowest_clock = {};
+  std::optional<std::chrono::milliseconds> slowest_offset = {};
   // This node has handed over its data, but a waiting order keeps it from removing itself.
   bool is_kept = false;
   // What this node waits for while it is none, for people.

@@ -22,10 +22,10 @@ inline constexpr std::chrono::milliseconds kSetInFlightMax{1'000};
 // For types::EditTerms::outranks_before. It counts from the command's arrival, because a script may
 // write long after its read, and by the slowest clock, because any node may have dated the SET.
 inline Timestamp OutrankedBefore(const cluster::View& view, const Origin& command) {
-  if (view.common_format < wire::kFormatOfExactTypes || !view.slowest_clock) return {};
+  if (view.common_format < wire::kFormatOfExactTypes || !view.slowest_offset) return {};
   const auto arrival =
       std::chrono::floor<std::chrono::milliseconds>(command.since.time_since_epoch());
-  const std::chrono::milliseconds before = arrival + *view.slowest_clock - kSetInFlightMax;
+  const std::chrono::milliseconds before = arrival + *view.slowest_offset - kSetInFlightMax;
   return {before.count() > 0 ? static_cast<uint64_t>(before.count()) << 16U : 0};
 }
 

@@ -300,8 +300,7 @@ TEST_F(BucketVerdictTest, ServesWritesWhileTheRegionThatABucketMovesToIsDown) {
   ASSERT_TRUE(history.Add(ring::Target{.layout = next.value().layout}));
   ASSERT_TRUE(table_.Set("orders", {.regions = {{"us", 1}}}));
   table_.SetBefore(/*since=*/2, {{"orders", 3}}, {{"orders", {{"eu", 1}}}});
-  const insight::BucketRules rules =
-      BucketRulesOf(&history, layout_.version(), table_, BucketNaming::kShown).value();
+  const insight::BucketRules rules = BucketRulesOf(&history, table_, BucketNaming::kShown).value();
   const insight::BucketClass& orders = *std::ranges::find_if(
       rules.classes, [](const auto& each) { return std::ranges::count(each.names, "orders") > 0; });
   EXPECT_EQ(ServiceOf(rules, orders, network.Views()).at(0).writes, Service::kServed);

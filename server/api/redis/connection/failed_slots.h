@@ -1,7 +1,7 @@
-// The hash slots in which a command of one connection has had a temporary error, where no replicated
-// log orders its commands. The commands that had arrived when that error left are refused in the
-// slot, because their client has sent them without knowing of it. Otherwise an LTRIM would remove
-// what a failed LRANGE has not returned. Pure.
+// The hash slots in which a command of one connection has had a temporary error, where no
+// replicated log orders its commands. The commands that had arrived when that error left are
+// refused in the slot, because their client has sent them without knowing of it. Otherwise an LTRIM
+// would remove what a failed LRANGE has not returned. Pure.
 #pragma once
 
 #include <algorithm>

@@ -97,7 +97,7 @@ class RespLanes {
     uint64_t place = 0;
     uint32_t part = 0;
     uint32_t next = kNone;  // in a queue, or in the free list
-    RespSlot slot = {};
+    RespSlot slot = RespSlot::kAll;
     uint64_t key_hash = 0;
     Access access = Access::kRead;
     Group leads = Group::kNone;  // while it is submitted

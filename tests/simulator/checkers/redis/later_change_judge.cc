@@ -1,6 +1,6 @@
-// A client sends SET, which may fail. Two seconds after its reply by every clock, another client increments
-// the key or appends to it, perhaps on the other side of a partition. If that is acknowledged, it
-// must show in the end.
+// A client sends SET, which may fail. Two seconds after its reply by every clock, another client
+// increments the key or appends to it, perhaps on the other side of a partition. If that is
+// acknowledged, it must show in the end.
 #include <chrono>
 #include <cstdint>
 #include <deque>
