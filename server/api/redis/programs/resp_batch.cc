@@ -140,8 +140,9 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
     auto result = RunBatchPart(host, of_part, batch, part);
     if (result && result->waits_as) return output;
     // Without eviction even the last part must fit. Sent alone, it reserves what it needs.
-    const bool overfills = input.keys->added_bytes() > added_bytes_max &&
-                           !host.clients->size_limits().Of(batch.database).evicts();
+    const RespSizeLimits::Limit& limit = host.clients->size_limits().Of(batch.database);
+    const bool overfills =
+        limit.bytes > 0 && !limit.evicts() && input.keys->added_bytes() > added_bytes_max;
     // The keys cannot undo one part without those before it.
     if (!result || overfills ||
         (has_several && (input.keys->taken_back() || result->reply.size() > kValueBytesMax))) {
