@@ -10,7 +10,13 @@ const kPagesPerSearch = 10;
 let listing = null;
 
 const listAddress = (bucket, prefix) => addressOf('keys', {bucket, prefix});
-const focusLink = (address) => [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address)?.focus();
+
+function focusLink(address) {
+  const link = [...$('found').querySelectorAll('a')].find((each) => each.dataset.key === address);
+  link?.focus({preventScroll: true});
+  // After Back, the browser first restores a scroll position from which the link may not be in view.
+  requestAnimationFrame(() => link?.scrollIntoView({block: 'center', behavior: 'instant'}));
+}
 
 // A list that lacks replicas can be read with R = 1, as the node's error advises.
 const lacksReplicas = (error, r) => error?.status === 503 && r === undefined;
