@@ -39,7 +39,16 @@ void MoveIntoHistory(lattice::History history, storage::StoreVerb* verb) {
 
 }  // namespace
 
+// Small enough to be inlined, because most iterations have no draft.
 void Drafts::Admit(std::vector<storage::StoreVerb>* verbs, lattice::History history) {
+  if (has_new_history_ || has_freed_key_ || !lines_.empty()) return Reorder(verbs, history);
+  for (const storage::StoreVerb& verb : *verbs) {
+    if (AsksForDraft(verb)) return Reorder(verbs, history);
+  }
+}
+
+[[gnu::noinline]] void Drafts::Reorder(std::vector<storage::StoreVerb>* verbs,
+                                       lattice::History history) {
   if (std::exchange(has_new_history_, false)) {
     for (storage::StoreVerb& verb : waiting_) MoveIntoHistory(history, &verb);
     for (storage::StoreVerb& verb : *verbs) MoveIntoHistory(history, &verb);

@@ -58,6 +58,7 @@ class Drafts {
     bool is_held = true;
   };
 
+  void Reorder(std::vector<storage::StoreVerb>* verbs, lattice::History history);
   // False: it has to wait. Otherwise it will follow the verbs that are `admitted` already.
   bool Passes(Verbs next, Verbs admitted);
   bool AdmitWrite(Verbs write, Verbs admitted);
