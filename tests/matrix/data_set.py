@@ -130,12 +130,13 @@ def creation_steps(value):
 class DataSet:
     """write() stores it in an empty cluster. Whoever changes the cluster afterwards changes this object too."""
 
-    def __init__(self):
+    def __init__(self, has_rows=True):
+        """The previous release has no rows."""
         self.defaults = dict(BUCKET_DEFAULTS)
-        self.buckets = copy.deepcopy(BUCKETS)
+        self.buckets = {name: copy.deepcopy(properties) for name, properties in BUCKETS.items() if has_rows or name != "inbox"}
         self.values = []
         self.tables = []
-        self.inbox = Inbox()
+        self.inbox = Inbox() if has_rows else None
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0
         self.verifications = 0
@@ -185,8 +186,9 @@ class DataSet:
         values, self.values = self.values, []
         self.add(deployment, values)
         self.add_tables(deployment)
-        with deployment.http() as client:
-            self.inbox.add(client, 10)
+        if self.inbox:
+            with deployment.http() as client:
+                self.inbox.add(client, 10)
         transactions.finish(deployment, self)
         self.close_buckets(deployment)
 

@@ -14,7 +14,7 @@ from values import TWO_CHUNK_LEVELS, Hash, SortedSet
 class MatrixCase(unittest.TestCase):
     def deploy(self, programs=harness.BIN):
         deployment = self.enterContext(Deployment(programs))
-        data = DataSet()
+        data = DataSet(has_rows=programs != OLD_PROGRAMS)
         data.write(deployment)
         return deployment, data
 

@@ -34,7 +34,8 @@ def verify(deployment, data, degraded=False):
         with deployment.http(first) as client:
             for table in data.tables:
                 table.change(client)
-            data.inbox.change(client)
+            if data.inbox:
+                data.inbox.change(client)
         deployment.wait_for_regions()
         require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second)
                      + read_rows(deployment, data, second))
@@ -130,6 +131,8 @@ def path_of(bucket, key):
 
 
 def read_rows(deployment, data, node):
+    if not data.inbox:
+        return []
     with deployment.http(node) as client:
         return [problem for what, found, expected in data.inbox.comparisons(client)
                 for problem in compare(f"{what} through {node.name}", found, expected)]
