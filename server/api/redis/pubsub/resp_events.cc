@@ -11,6 +11,7 @@
 #include "model/types/run.h"
 #include "model/types/structures/number.h"
 #include "model/types/transfer.h"
+#include "node/features/commands/write_size.h"
 #include "node/routing/bucket.h"
 #include "server/api/redis/pubsub/resp_channels.h"
 
@@ -135,7 +136,8 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   }
   const auto* edit = std::get_if<wire::EditAction>(&request.action);
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
-  if (!words) return published;
+  // A program publishes its own events, and the reply of a batch holds those of other keys.
+  if (!words || node::RunsProgram(request)) return published;
   return OfCommand({request.bucket, request.key}, {.words = *words, .reply = reply});
 }
 
