@@ -6,6 +6,7 @@
 #include "base/text/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "node/features/commands/programs/program.h"
 
 namespace eddy::server {
 namespace {
@@ -53,6 +54,15 @@ TEST(RespEvents, IncludeThoseThatTheHandlerAdds) {
               ElementsAre("__keyspace@0__:k xadd", "__keyspace@0__:k xtrim"));
   EXPECT_THAT(events_of({"HSETEX", "EXAT", "9", "FIELDS", "1", "f", "v"}),
               ElementsAre("__keyspace@0__:k hset", "__keyspace@0__:k hexpire"));
+}
+
+TEST(RespEvents, OfAProgramComeFromItsLeaderAndNotFromItsReply) {
+  lattice::Record record;
+  types::Edit(std::vector<std::string_view>{"RPUSH", "x"}, types::kScratchTerms, &record);
+  const std::vector<std::string_view> pop = {"LPOP"};
+  const std::string emptied = types::Edit(pop, types::kScratchTerms, &record);
+  EXPECT_THAT(Told("KA", Edit(pop), emptied), testing::Contains("__keyspace@0__:k del"));
+  EXPECT_THAT(Told("KA", Edit({node::kProgramCommand, "batch", "k"}), emptied), IsEmpty());
 }
 
 TEST(RespEvents, TellTheKeyAndTheEventOfTheDatabase) {
