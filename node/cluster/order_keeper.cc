@@ -423,7 +423,7 @@ void OrderKeeper::Review(WallTime now) {
 
 void OrderKeeper::ReviewNotes() {
   for (size_t next = 0; next < notes_.size();) {
-    // What one order has brought about is one note.
+    // The changes that one order caused share a note.
     const Orderer orderer = notes_[next].orderer;
     LayoutNote note{.version = newest().version(),
                     .at = std::max(orderer.at, waiting_.permitted_at()),

@@ -13,11 +13,11 @@
 // (model/types/structures/score_order.h).
 //
 // Only a client's write gives an element a new dot or another place, unless the key is
-// linearizable. Whoever looks for one reads the key's own record and its chunk on each level. So no
-// record's context ever says anything about another one's elements, records are joined each for
-// itself, and the collection is what all of them hold together. How many levels there are stands in
-// the context of the key's own record, as dots of an actor that is nobody: so it only grows,
-// whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
+// linearizable. A lookup reads the key's own record and the element's chunk on each level. A
+// record's context covers only its own elements, so each record is merged separately, and the
+// collection is their union. The context of the key's own record stores the number of levels, as
+// dots of a reserved actor, so that no merge, delete or overwrite can lower it
+// (docs/internals/decisions/large-collections.md).
 #pragma once
 
 #include <algorithm>
