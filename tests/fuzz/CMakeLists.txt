@@ -2,7 +2,7 @@ find_package(nlohmann_json REQUIRED)
 
 set(fuzzers commands_fuzz.cc dynamodb_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc partiql_fuzz.cc
   rdb_fuzz.cc record_fuzz.cc resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc fuzzer.cc
-  documents_fuzz.cc rows_fuzz.cc ../tools/rdb/writer.cc ../wire/messages.cc)
+  documents_fuzz.cc groups_fuzz.cc rows_fuzz.cc ../tools/rdb/writer.cc ../wire/messages.cc)
 
 eddy_test(fuzz_replay_test IN fuzz_replay_test SOURCES ${fuzzers} partiql_mutation_test.cc replay_test.cc LINKS eddy_server)
 

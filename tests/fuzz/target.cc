@@ -12,11 +12,11 @@ constexpr std::string_view kPartSeparator = "\n--\n";
 }  // namespace
 
 std::span<const Target> AllTargets() {
-  static const std::array kTargets = {CommandsTarget(),    DocumentsTarget(), DynamodbTarget(),
-                                      ExpressionsTarget(), FramesTarget(),    GossipTarget(),
-                                      HttpTarget(),        LuaTarget(),       PartiqlTarget(),
-                                      RdbTarget(),         RecordTarget(),    RespTarget(),
-                                      RowsTarget(),        TokensTarget(),    TransactionTarget()};
+  static const std::array kTargets = {
+      CommandsTarget(), DocumentsTarget(), DynamodbTarget(), ExpressionsTarget(),
+      FramesTarget(),   GossipTarget(),    GroupsTarget(),   HttpTarget(),
+      LuaTarget(),      PartiqlTarget(),   RdbTarget(),      RecordTarget(),
+      RespTarget(),     RowsTarget(),      TokensTarget(),   TransactionTarget()};
   return kTargets;
 }
 

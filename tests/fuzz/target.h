@@ -27,6 +27,7 @@ Target DynamodbTarget();
 Target ExpressionsTarget();
 Target FramesTarget();
 Target GossipTarget();
+Target GroupsTarget();
 Target HttpTarget();
 Target LuaTarget();
 Target PartiqlTarget();
