@@ -238,6 +238,7 @@ struct Coordination {
   bool shows_metadata = false;
   bool ignores_metadata = false;  // as in storage::PutVerb
   bool is_blind = false;          // of an edit, as in types::EditTerms
+  bool serves_delete = false;     // of DEL and its reads: what they find is about to be removed
   // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
   // record that has left the log, so the read need not include this replica.
   bool any_majority_suffices = false;

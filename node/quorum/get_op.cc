@@ -546,7 +546,7 @@ void GetOp::Repair(OpContext& context, size_t place, bool wait) {
 }
 
 bool GetOp::RepairFromReserve(OpContext& context) {
-  if (!coordination_.logged || uses_reserve_) return false;
+  if (!(coordination_.logged || coordination_.serves_delete) || uses_reserve_) return false;
   for (size_t place = 0; place < candidates_.size(); ++place) {
     const PeerIndex peer = candidates_[place];
     if ((unrepaired_ & PlaceBit(place)) == 0 || !context.peers.Reachable(peer) ||

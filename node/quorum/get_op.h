@@ -178,9 +178,9 @@ class GetOp {
   // Sends the join to every replica that answered and is behind; `wait`: the answer waits for them.
   void RepairAllBehind(OpContext& context, bool wait);
   void Repair(OpContext& context, size_t place, bool wait);
-  // The last resort of a read from a replicated log: asks the full replicas that have refused a
-  // repair to use their reserve. False: there are none. It is not for eventually consistent keys,
-  // because with w = 1 they could be written and then copied without limit.
+  // The last resort of a read from a replicated log, or for a delete: asks the full replicas that
+  // have refused a repair to use their reserve. False: there are none. It is not for other reads,
+  // because with w = 1 a key could be written and then copied without limit.
   bool RepairFromReserve(OpContext& context);
   // `held`: what the replica had before, if it was asked for that.
   void WrittenBack(size_t place, bool done, std::string held = {});

@@ -123,7 +123,8 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
   }
   if (JoinsEarlierTry(context, edit)) return;
   const Quorum& quorum = edit.coordination.quorum;
-  if (quorum.w > quorum.r && IsPlainDelete(edit)) AlsoReadWriteQuorum(&edit);
+  edit.coordination.serves_delete = !edit.grows && IsPlainDelete(edit);
+  if (quorum.w > quorum.r && edit.coordination.serves_delete) AlsoReadWriteQuorum(&edit);
   order_.Enter(&edit);
   const auto [read, check] = queue_.Add(std::move(edit));
   if (read != nullptr) reader_.Read(context, *read);
