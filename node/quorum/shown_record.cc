@@ -24,7 +24,8 @@ namespace eddy::node {
 namespace {
 
 // In a linearizable bucket the context also says whether the reply shows a value, so that it can be
-// the condition of a write.
+// the condition of a write. No context is empty, because a delete with an empty one would remove
+// values that were written after the read.
 void ShowContext(const RecordRead& read, const lattice::CausalContext& seen,
                  wire::ClientReply* reply) {
   if (!read.action.wants_context) return;
@@ -33,8 +34,13 @@ void ShowContext(const RecordRead& read, const lattice::CausalContext& seen,
   };
   const auto mark =
       reply->siblings.empty() ? storage::ReadMark::kAbsent : storage::ReadMark::kValue;
-  reply->context =
-      read.coordination.linearizable() ? token(storage::WithReadMark(seen, mark)) : token(seen);
+  if (read.coordination.linearizable()) {
+    reply->context = token(storage::WithReadMark(seen, mark));
+  } else if (seen.empty()) {
+    reply->context = token(storage::WithReadMark(seen, storage::ReadMark::kNoValue));
+  } else {
+    reply->context = token(seen);
+  }
 }
 
 // Gives siblings with equal bytes the metadata of the latest one, so that they read as one value.

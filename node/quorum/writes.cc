@@ -37,7 +37,9 @@ bool Writes::OnlyDeletes(const wire::ClientRequest& request) {
 
 bool Writes::Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request) {
   if (bucket.conflict != Conflict::kLastWriter || bucket.one_order()) return false;
-  if (const auto* put = std::get_if<wire::PutAction>(&request.action)) return put->context.empty();
+  if (const auto* put = std::get_if<wire::PutAction>(&request.action)) {
+    return put->context.empty() || !wire::HasSeenWrites(put->context);
+  }
   return DeletesAll(request);
 }
 

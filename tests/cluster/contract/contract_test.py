@@ -51,6 +51,13 @@ class DataTest(unittest.TestCase):
         do("delete", bucket="py", key="cart", context=context)
         self.assertEqual(read("cart"), [])
 
+    def test_the_context_of_an_absent_key_deletes_no_later_value(self):
+        context = do("get", bucket="py", key="late").context
+        do("put", bucket="py", key="late", value="unseen")
+        do("delete", bucket="py", key="late", context=context)
+        do("batch", bucket="py", operations=[{"op": "delete", "key": "late", "context": context}])
+        self.assertEqual(read("late"), ["unseen"])
+
     def test_a_conditional_write_returns_its_version_and_its_context(self):
         for bucket in ("py", "bank"):
             first = do("put", bucket=bucket, key="if", value="1", if_absent=True)

@@ -181,7 +181,7 @@ void Checker::Invoked(uint64_t number, KeyIndex key, const wire::ClientRequest& 
     state.reads_since.push_back(operation.at);
     return;
   }
-  operation.blind = token.empty();
+  operation.blind = operation.kind == Kind::kPut ? !wire::HasSeenWrites(token) : token.empty();
   if (operation.blind && operation.kind == Kind::kDelete) {
     quorum.w = std::max(quorum.w, quorum.r);
     quorum.pw = std::max({quorum.pw, quorum.pr, uint8_t{1}});

@@ -62,7 +62,7 @@ server::Task<bool> RowClients::Write() {
   const auto reading = Ask(RequestFor(place, wire::GetAction{}));
   const Result<wire::ClientReply> read = co_await reading;
   const bool deletes = random_.Chance(1, 8);
-  if (read && !(deletes && read->context.empty())) {
+  if (read) {
     // Most writes keep their term, which replaces an entry by one beside it.
     const uint64_t term = read->siblings.empty() || random_.Chance(1, 3)
                               ? random_.Below(kTerms)

@@ -18,6 +18,7 @@
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"
+#include "wire/context_token.h"
 
 namespace eddy::tools {
 
@@ -147,7 +148,7 @@ Result<std::set<std::string>> OccupiedBuckets(const GlobalOptions& global,
         ++unseen;
         example = value.bucket;
         // The first pass only reads, so that nothing is touched in a bucket that is in use.
-        if (fewest == UINT64_MAX || reply.context.empty()) return;
+        if (fewest == UINT64_MAX || !wire::HasSeenWrites(reply.context)) return;
         stored->Ask(value, wire::DeleteAction{reply.context});
       });
     });
