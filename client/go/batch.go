@@ -37,7 +37,7 @@ type Result struct {
 
 const (
 	operationsMax  = 1000
-	batchBytesMax  = 4 << 20 // of a request with several operations
+	batchBytesMax  = 768 << 10 // of a request with several operations; nginx refuses 1 MiB by default
 	operationBytes = 256
 )
 

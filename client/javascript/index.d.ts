@@ -245,8 +245,8 @@ export interface Session extends Keys {
   readonly token: string;
 }
 
-/** The reply of a Redis command. Integers beyond 2^53 are rounded. */
-export type Reply = Buffer | number | null | Reply[];
+/** The reply of a Redis command. An integer beyond 2^53 is a bigint. */
+export type Reply = Buffer | number | bigint | null | Reply[];
 
 /**
  * Reads and writes any keys of linearizable buckets atomically. The reads are consistent with each other only if the commit

@@ -8,7 +8,7 @@ const { EddyError, conflict, errorOf } = require("./errors.js");
 const { ACCEPT_FRAMES, FRAMES, decodeFrames, encodeFrames } = require("./frames.js");
 
 const OPERATIONS_MAX = 1000;
-const BYTES_MAX = 4 * 1024 * 1024; // of a request with several operations
+const BYTES_MAX = 768 * 1024; // of a request with several operations; nginx refuses 1 MiB by default
 const OPERATION_BYTES = 256;
 
 // Stands for an operation that is not done, and is worth a request of its own.
@@ -55,7 +55,7 @@ function* requestsOf(operations) {
 
 function resultOf(member, result, frames) {
   const { status, error, version, context } = result;
-  if (status === 412) return conflict("the key has changed since it was read: read it again", { version });
+  if (status === 412) return conflict("the key is not as the condition requires: read it again", { version });
   if (error) return WORTH_RETRYING.has(error.code) && error.code !== "unknown-outcome" ? NOT_DONE : new EddyError(error.code, error.text);
   if (member.op === "get") return entryFromJson(result, frames) ?? NOT_DONE;
   return isConditional(member) ? { version, context: context ?? "" } : context;

@@ -2,7 +2,7 @@
 
 const { checkOptions } = require("./arguments.js");
 const { Cluster } = require("./cluster.js");
-const { bytesIn, jsonOf, quote, target, wordOf } = require("./encoding.js");
+const { bytesIn, exactJsonOf, jsonOf, quote, target, wordOf } = require("./encoding.js");
 const { answerFromJson } = require("./entry.js");
 const { errorOf } = require("./errors.js");
 const { ChangeFeed } = require("./feed.js");
@@ -82,7 +82,7 @@ class Client extends Keys {
       body: Buffer.from(JSON.stringify({ command: [command, ...args].map(wordOf) })), writes: true, once: true,
     });
     if (response.status !== 200) throw errorOf(response);
-    return answerFromJson(jsonOf(response).answer);
+    return answerFromJson(exactJsonOf(response).answer);
   }
 
   session(token) {

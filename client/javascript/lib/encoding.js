@@ -35,7 +35,12 @@ function bytesIn(fields, name) {
   return fields[name] === undefined ? undefined : Buffer.from(fields[name]);
 }
 
+// A counter has 64 bits, but a number rounds integers beyond 53.
+const exactly = (name, value, { source }) =>
+  (typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value);
+
 const jsonOf = (response) => JSON.parse(response.body.toString());
+const exactJsonOf = (response) => JSON.parse(response.body.toString(), exactly);
 const wholeMs = (ms) => Math.max(1, Math.round(ms));
 
 // An argument of a command, for JSON.
@@ -45,4 +50,4 @@ function wordOf(argument) {
   return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString("base64") };
 }
 
-module.exports = { bytesIn, jsonOf, quote, target, wholeMs, withFragileKeyInQuery, wordOf };
+module.exports = { bytesIn, exactJsonOf, jsonOf, quote, target, wholeMs, withFragileKeyInQuery, wordOf };

@@ -223,7 +223,7 @@ class Keys {
     const where = target(path, { sort, index, w, pw, sloppy, ttl, metadata });
     const response = await this.#send({ method, path: where, headers, body, writes: true, once });
     if (response.status === 204) return once ? { version: versionOf(response), context: contextOf(response) ?? "" } : contextOf(response);
-    if (response.status === 412) throw conflict("the key has changed since it was read: read it again", { version: versionOf(response) });
+    if (response.status === 412) throw conflict("the key is not as the condition requires: read it again", { version: versionOf(response) });
     throw errorOf(response);
   }
 }

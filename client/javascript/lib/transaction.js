@@ -3,7 +3,7 @@
 "use strict";
 
 const { bytesOf, checkOptions } = require("./arguments.js");
-const { bytesIn, jsonOf, wholeMs, wordOf } = require("./encoding.js");
+const { bytesIn, exactJsonOf, jsonOf, wholeMs, wordOf } = require("./encoding.js");
 const { answerFromJson } = require("./entry.js");
 const { EddyError, conflict, errorOf } = require("./errors.js");
 const { ATTEMPTS, Keys } = require("./keys.js");
@@ -100,7 +100,7 @@ class Transaction {
       throw conflict(`nothing written: the key ${JSON.stringify(String(details.key))} has changed, or its check failed`, details);
     }
     if (response.status !== 200) throw errorOf(response);
-    return (jsonOf(response).answers ?? []).map(({ answer }) => answerFromJson(answer));
+    return (exactJsonOf(response).answers ?? []).map(({ answer }) => answerFromJson(answer));
   }
 
   // Otherwise the error is not a conflict, or an explicit check failed and would fail again.

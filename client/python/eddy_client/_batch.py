@@ -17,7 +17,7 @@ from ._request import Request, milliseconds, to_bytes
 Operation = Mapping[str, Any]
 
 _OPERATIONS_MAX = 1000
-_BYTES_MAX = 4 * 1024 * 1024  # of a request with several operations
+_BYTES_MAX = 768 * 1024  # of a request with several operations; nginx refuses 1 MiB by default
 _OPERATION_BYTES = 256
 _COMMON = {"op", "key", "sort", "sloppy"}
 _ARGUMENTS = {"get": _COMMON | {"r", "pr"},
@@ -105,7 +105,7 @@ def _member(operation: Operation) -> dict[str, Any]:
 
 def _result(member: Mapping[str, Any], result: Mapping[str, Any], frames: Sequence[bytes]) -> Any:
     if result["status"] == 412:
-        return Conflict("the key has changed since it was read: read it again", result.get("version"))
+        return Conflict("the key is not as the condition requires: read it again", result.get("version"))
     if "error" in result:
         error = error_from_json(result)
         return NotImplemented if error.code in WORTH_RETRYING and not isinstance(error, UnknownOutcome) else error

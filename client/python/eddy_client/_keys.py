@@ -151,16 +151,17 @@ class AsyncKeys:
                        ttl: float | None = None, concurrency: int = CONCURRENCY,
                        w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that writes keys."""
-        known, shared = contexts or {}, _given(op="put", ttl=ttl, w=w, pw=pw, sloppy=sloppy)
-        puts = [{"key": key, "value": value, "context": known.get(key), **shared} for key, value in values.items()]
+        known, shared = _by_bytes(contexts), _given(op="put", ttl=ttl, w=w, pw=pw, sloppy=sloppy)
+        puts = [{"key": key, "value": value, "context": known.get(to_bytes(key)) if known else None, **shared}
+                for key, value in values.items()]
         return await self.batch(bucket, puts, concurrency=concurrency)
 
     async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
                           concurrency: int = CONCURRENCY,
                           w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[Written | None]:
         """A batch that deletes keys."""
-        known, shared = contexts or {}, _given(op="delete", w=w, pw=pw, sloppy=sloppy)
-        deletes = [{"key": key, "context": known.get(key), **shared} for key in _key_list(keys)]
+        known, shared = _by_bytes(contexts), _given(op="delete", w=w, pw=pw, sloppy=sloppy)
+        deletes = [{"key": key, "context": known.get(to_bytes(key)), **shared} for key in _key_list(keys)]
         return await self.batch(bucket, deletes, concurrency=concurrency)
 
     async def _read(self, path: str, headers: dict[str, str], r: Quorum | None, pr: Quorum | None,
@@ -217,7 +218,7 @@ class AsyncKeys:
             written.version = version_of(response)
             return written if written or is_conditional else None
         if response.status == 412:
-            raise Conflict("the key has changed since it was read: read it again", version_of(response))
+            raise Conflict("the key is not as the condition requires: read it again", version_of(response))
         raise error_of(response)
 
     async def _run_singly(self, bucket: str, operations: Sequence[_batch.Operation], results: list[Any], concurrency: int) -> None:
@@ -281,6 +282,11 @@ def _terms_of(described: Sibling | Entry) -> Terms:
         for name, own in sibling.index.items():
             terms.setdefault(name, []).extend(own)
     return terms
+
+
+def _by_bytes(contexts: Mapping[Key, str | None] | None) -> dict[bytes, str | None]:
+    """A text and its bytes name the same key, and a write that misses its context would replace values unseen."""
+    return {to_bytes(key): context for key, context in (contexts or {}).items()}
 
 
 def _given(**arguments: Any) -> dict[str, Any]:

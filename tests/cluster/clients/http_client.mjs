@@ -62,6 +62,11 @@ await test("an address may be a URL", async () => {
   assert.throws(() => new Client(`http://${node}`, { tls: true }), TypeError);
 });
 
+await test("an integer beyond 2^53 is not rounded", async () => {
+  assert.equal(await client.command("js", "large-counter", "INCRBY", 2 ** 53 - 1), 2 ** 53 - 1);
+  assert.equal(await client.command("js", "large-counter", "INCRBY", 2), 2n ** 53n + 1n);
+});
+
 await test("bad input is refused at once", async () => {
   await assert.rejects(client.put("b".repeat(256), "key", "value"), EddyError);
   await assert.rejects(client.put("js", "huge", Buffer.alloc(17 << 20)), { code: "http-413" });

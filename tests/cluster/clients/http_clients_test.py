@@ -194,6 +194,8 @@ class PythonTest(unittest.TestCase):
         self.client.delete_many("py", values, contexts=contexts)
         self.assertEqual([entry.value for entry in self.client.get_many("py", ["batch0", "batch1"])], [b"replaced", None])
         self.assertEqual(self.client.get_many("py", []), [])
+        self.client.delete_many("py", [b"batch0"], contexts=contexts)
+        self.assertEqual(self.client.get("py", "batch0").value, b"replaced")
         error = self.error_of(self.client.get_many, "py", ["batch0", "", "batch1"], concurrency=1)
         self.assertEqual((type(error), error.code), (BatchError, "invalid-argument"))
         self.assertEqual((error.results[0].value, error.results[1].code, error.results[2].value), (b"replaced", error.code, None))

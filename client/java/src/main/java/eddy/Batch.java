@@ -14,7 +14,7 @@ import java.util.Set;
 final class Batch implements Cluster.Conversation {
   private static final int OPERATIONS_MAX = 1000;
   /** Of a request with several operations. */
-  private static final int BYTES_MAX = 4 << 20;
+  private static final int BYTES_MAX = 768 << 10; // nginx refuses 1 MiB by default
   private static final int OPERATION_BYTES = 256;
 
   /** An operation and what has become of it: `error`, or else `shown`. */
