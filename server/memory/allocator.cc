@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <new>
 #include <optional>
 #include <string>
@@ -39,6 +40,26 @@ std::optional<ArenaDecay> FindDecayOfLargeBuffers() {
   return decay;
 }
 
+// Any arena returns freed memory at once when it has merged with its neighbours into a range of
+// 8 MiB, which two values of 4 MB or a flushed memtable make.
+void KeepMergedBuffers(bool keeps) {
+  unsigned arenas = 0;
+  size_t bytes = 0;
+  size_t arenas_size = sizeof(arenas);
+  size_t bytes_size = sizeof(bytes);
+  if (mallctl("opt.narenas", &arenas, &arenas_size, nullptr, 0) != 0 ||
+      mallctl("opt.oversize_threshold", &bytes, &bytes_size, nullptr, 0) != 0 || bytes == 0) {
+    return;
+  }
+  if (keeps) bytes = SIZE_MAX;
+  for (unsigned arena = 0; arena < arenas; ++arena) {
+    const std::string name = std::string("arena.").append(std::to_string(arena));
+    mallctl((name + ".oversize_threshold").c_str(), nullptr, nullptr, &bytes, sizeof(bytes));
+    // The arena of an idle thread would never get round to it.
+    if (!keeps) mallctl((name + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
+  }
+}
+
 }  // namespace
 
 // Large buffers have an arena of their own, which keeps and reuses its address ranges. So the
@@ -55,6 +76,7 @@ void UseHugePagesForLargeBuffers() {
 
 void KeepLargeBuffers(bool keeps) {
   if (mallctl == nullptr) return;
+  KeepMergedBuffers(keeps);
   static const std::optional<ArenaDecay> kDecay = FindDecayOfLargeBuffers();
   if (!kDecay) return;
   // With any finite time, jemalloc would still return such buffers at once.
