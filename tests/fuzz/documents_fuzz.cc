@@ -4,8 +4,6 @@
 #include <optional>
 #include <string>
 
-#include <nlohmann/json.hpp>
-
 #include "base/check.h"
 #include "server/api/http/data/frames.h"
 #include "server/api/http/http_json.h"
@@ -22,9 +20,9 @@ server::HttpRequest RequestWithDocument(std::string_view body) {
 
 std::string DocumentInFrames(std::string_view value) {
   server::ReplyDocument document(/*has_frames=*/true);
-  nlohmann::ordered_json json;
-  document.SetValue(value, &json);
-  return document.Finish(200, json).body;
+  server::JsonWriter json;
+  document.WriteValue(value, &json.BeginObject());
+  return document.Finish(200, json.EndObject().Take()).body;
 }
 
 std::optional<std::string> ValueOfDocument(std::string_view body) {

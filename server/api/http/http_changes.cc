@@ -22,8 +22,7 @@ constexpr Duration kReadAgain = std::chrono::milliseconds(300);
 constexpr size_t kSentSlots = 4096;
 
 std::string EventText(std::string_view event, const nlohmann::ordered_json& data) {
-  const std::string text =
-      data.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+  const std::string text = JsonTextOf(data);
   return event.empty() ? fmt::format("data: {}\n", text)
                        : fmt::format("event: {}\ndata: {}\n", event, text);
 }
@@ -176,12 +175,14 @@ void EventStream::ReadOn() {
 
 std::string EventStream::EventOf(const std::string& key, const wire::ClientReply& reply) const {
   if (table_) return fmt::format("data: {}\n", ItemEventData(*table_, key, reply));
-  nlohmann::ordered_json data = nlohmann::ordered_json::object();
-  SetKeyInJson(key, &data);
+  nlohmann::ordered_json names;
+  SetKeyInJson(key, &names);
+  JsonWriter json;
+  WriteJsonMembers(names, &json.BeginObject());
   ReplyDocument document(/*has_frames=*/false);
-  SetShownKey(reply, {.all = true, .with_values = ShownBytesOf(reply) <= kValuesBytesMax},
-              now_.wall, &document, &data);
-  return EventText({}, data);
+  WriteShownKey(reply, {.all = true, .with_values = ShownBytesOf(reply) <= kValuesBytesMax},
+                now_.wall, &document, &json);
+  return fmt::format("data: {}\n", json.EndObject().Take());
 }
 
 void EventStream::OnRead(const std::string& key, const wire::ClientReply& reply) {

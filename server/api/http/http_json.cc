@@ -9,6 +9,16 @@
 
 namespace eddy::server {
 
+namespace {
+
+bool IsTextInJson(std::string_view bytes) {
+  return IsUtf8(bytes) && std::ranges::none_of(bytes, [](char c) {
+           return static_cast<unsigned char>(c) < 0x20 && c != '\n' && c != '\r' && c != '\t';
+         });
+}
+
+}  // namespace
+
 int HttpStatusOf(Code code) {
   switch (code) {
     case Code::kInvalidArgument:
@@ -41,23 +51,40 @@ nlohmann::ordered_json ErrorObject(std::string_view code, std::string_view text)
 
 void SetBytesInJson(const std::string& name, std::string_view bytes,
                     nlohmann::ordered_json* object) {
-  const bool is_text =
-      IsUtf8(bytes) && std::ranges::none_of(bytes, [](char c) {
-        return static_cast<unsigned char>(c) < 0x20 && c != '\n' && c != '\r' && c != '\t';
-      });
-  if (is_text) {
+  if (IsTextInJson(bytes)) {
     (*object)[name] = bytes;
   } else {
     (*object)[name + "_base64"] = EncodeBase64(bytes, Base64::kStandard);
   }
 }
 
+void WriteJsonBytes(std::string_view name, std::string_view bytes, JsonWriter* json) {
+  if (IsTextInJson(bytes)) {
+    json->Name(name).String(bytes);
+  } else {
+    json->Name(std::string(name) + "_base64").String(EncodeBase64(bytes, Base64::kStandard));
+  }
+}
+
+void WriteJsonMembers(const nlohmann::ordered_json& object, JsonWriter* json) {
+  if (object.empty()) return;
+  const std::string text = JsonTextOf(object);
+  json->Raw(std::string_view(text).substr(1, text.size() - 2));
+}
+
+std::string JsonTextOf(const nlohmann::ordered_json& json) {
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+HttpReply JsonTextReply(int status, std::string text) {
+  return {.status = status,
+          .type = kJsonType,
+          .body = std::move(text) + "\n",
+          .headers = {{"Cache-Control", "no-store"}}};
+}
+
 HttpReply JsonReply(int status, const nlohmann::ordered_json& json) {
-  return {
-      .status = status,
-      .type = kJsonType,
-      .body = json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n",
-      .headers = {{"Cache-Control", "no-store"}}};
+  return JsonTextReply(status, JsonTextOf(json));
 }
 
 HttpReply RefuseInJson(int status, std::string_view text, Code code) {

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "server/api/dynamodb/requests/json.h"
 #include "server/api/http/http_message.h"
 
 namespace eddy::server {
@@ -26,6 +27,17 @@ void SetBytesInJson(const std::string& name, std::string_view bytes,
 // "key", and "sort" if the name is a row's.
 void SetKeyInJson(std::string_view name, nlohmann::ordered_json* object);
 
+// For replies with many keys, where building objects would cost as much as reading the keys.
+using dynamodb::JsonWriter;
+// As SetBytesInJson.
+void WriteJsonBytes(std::string_view name, std::string_view bytes, JsonWriter* json);
+// Adds those of `object` to the object that is being written.
+void WriteJsonMembers(const nlohmann::ordered_json& object, JsonWriter* json);
+
+// Bytes that are not UTF-8 become U+FFFD.
+std::string JsonTextOf(const nlohmann::ordered_json& json);
+
+HttpReply JsonTextReply(int status, std::string text);
 HttpReply JsonReply(int status, const nlohmann::ordered_json& json);
 HttpReply RefuseInJson(int status, std::string_view text, Code code = Code::kInvalidArgument);
 HttpReply RefuseInJson(const Error& error);

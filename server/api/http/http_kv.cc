@@ -246,12 +246,13 @@ void SetExpiry(WallTime expires_at, HttpReply* answer) {
 
 // `object`: what the document begins with.
 HttpReply ListReply(int status, const wire::ClientReply& reply, const ShownForm& form, WallTime now,
-                    Json object) {
+                    const Json& object) {
   ReplyDocument document(form.has_frames, form.with_values ? ShownBytesOf(reply) : 0);
-  SetShownKey(reply, form, now, &document, &object);
-  object["needed"] = reply.needed;
-  object["answered"] = reply.answered;
-  return document.Finish(status, object);
+  JsonWriter json;
+  WriteJsonMembers(object, &json.BeginObject());
+  WriteShownKey(reply, form, now, &document, &json);
+  json.Name("needed").Integer(reply.needed).Name("answered").Integer(reply.answered);
+  return document.Finish(status, json.EndObject().Take());
 }
 
 HttpReply CollectionReply(const wire::ClientReply& reply, const types::Collection& collection,
@@ -269,23 +270,22 @@ HttpReply CollectionReply(const wire::ClientReply& reply, const types::Collectio
 }
 
 HttpReply AbsentReply(const wire::ClientReply& reply, WallTime now) {
-  Json object = ErrorObject("not-found", reply.is_blind
-                                             ? "the nodes that answered hold nothing under this key"
-                                             : "nothing is stored under this key");
-  return ListReply(404, reply, {}, now, std::move(object));
+  const Json object = ErrorObject(
+      "not-found", reply.is_blind ? "the nodes that answered hold nothing under this key"
+                                  : "nothing is stored under this key");
+  return ListReply(404, reply, {}, now, object);
 }
 
 HttpReply ConflictReply(const wire::ClientReply& reply, size_t values, bool has_frames,
                         WallTime now) {
   const bool fit = FitOneReply(reply);
-  Json object = ErrorObject(
+  const Json object = ErrorObject(
       "siblings",
       fmt::format(
           "there are {} values, written concurrently: replace them by a PUT with this {}{}", values,
           kContextHeader,
           fit ? "" : "; they are too large for one reply, so read them one by one (?dot=)"));
-  return ListReply(409, reply, {.with_values = fit, .has_frames = has_frames}, now,
-                   std::move(object));
+  return ListReply(409, reply, {.with_values = fit, .has_frames = has_frames}, now, object);
 }
 
 // Without a body if the value was left out.

@@ -163,6 +163,8 @@ size_t PlainJsonBytes(std::string_view text) {
 
 void AppendJsonString(std::string* out, std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
+  constexpr std::string_view kWithLetters = "\n\r\t";
+  constexpr std::string_view kLetters = "nrt";
   out->push_back('"');
   while (true) {
     const size_t plain = PlainJsonBytes(text);
@@ -171,8 +173,11 @@ void AppendJsonString(std::string* out, std::string_view text) {
     const auto c = static_cast<unsigned char>(text[plain]);
     text.remove_prefix(plain + 1);
     out->push_back('\\');
-    if (c >= ' ' || c == '\n') {
-      out->push_back(c == '\n' ? 'n' : static_cast<char>(c));
+    if (c >= ' ') {
+      out->push_back(static_cast<char>(c));
+    } else if (const size_t letter = kWithLetters.find(static_cast<char>(c));
+               letter != std::string_view::npos) {
+      out->push_back(kLetters[letter]);
     } else {
       out->append({'u', '0', '0', kDigits[c >> 4], kDigits[c & 15]});
     }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "base/text/text.h"
 #include "server/api/http/data/shown_key.h"
@@ -221,17 +222,20 @@ std::expected<BatchCalls, HttpReply> ReadBatch(const HttpRequest& request, WallT
   return *std::move(calls);
 }
 
-BatchJson BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values, WallTime now,
-                      ReplyDocument* document) {
-  BatchJson result;
+std::string BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values, WallTime now,
+                        ReplyDocument* document) {
   if (!reply.error && !form.is_write) {
-    result["status"] = reply.siblings.empty() ? 404 : 200;
-    SetShownKey(reply, {.all = form.all, .with_values = with_values}, now, document, &result);
-    if (reply.no_primary) result["no_primary"] = true;
-    if (reply.is_blind) result["blind"] = true;
-    return result;
+    constexpr size_t kResultBytesUsual = 320;
+    JsonWriter json;
+    json.text()->reserve(kResultBytesUsual);
+    json.BeginObject().Name("status").Integer(reply.siblings.empty() ? 404 : 200);
+    WriteShownKey(reply, {.all = form.all, .with_values = with_values}, now, document, &json);
+    if (reply.no_primary) json.Name("no_primary").Boolean(true);
+    if (reply.is_blind) json.Name("blind").Boolean(true);
+    return json.EndObject().Take();
   }
   const HttpReply single = KvReply(std::move(reply), std::move(form), now);
+  BatchJson result;
   result["status"] = single.status;
   if (!single.body.empty()) result.update(BatchJson::parse(single.body));
   for (const auto& [name, value] : single.headers) {
@@ -239,7 +243,7 @@ BatchJson BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_val
     if (name == "ETag") result["version"] = value.substr(1, value.size() - 2);
     if (name == kNoPrimaryHeader) result["no_primary"] = true;
   }
-  return result;
+  return JsonTextOf(result);
 }
 
 }  // namespace eddy::server

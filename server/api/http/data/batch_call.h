@@ -4,9 +4,8 @@
 
 #include <cstddef>
 #include <expected>
+#include <string>
 #include <vector>
-
-#include <nlohmann/json.hpp>
 
 #include "base/status.h"
 #include "base/time.h"
@@ -24,8 +23,8 @@ using BatchCalls = std::vector<Result<KvCall>>;
 std::expected<BatchCalls, HttpReply> ReadBatch(const HttpRequest& request, WallTime now,
                                                const TraitsOf& traits_of);
 
-// `with_values`: false if a get's values do not fit into the reply.
-nlohmann::ordered_json BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values,
-                                   WallTime now, ReplyDocument* document);
+// A JSON object. `with_values`: false if a get's values do not fit into the reply.
+std::string BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values, WallTime now,
+                        ReplyDocument* document);
 
 }  // namespace eddy::server

@@ -13,7 +13,7 @@ BatchRun::BatchRun(Front* front, BatchCalls calls, std::optional<wire::SessionTo
       session_(std::move(session)),
       done_(std::move(done)),
       document_(has_frames),
-      results_(nlohmann::ordered_json::array_t(calls_.size())) {}
+      results_(calls_.size()) {}
 
 void BatchRun::Begin(std::unique_ptr<ReplyMemory::Charge> charge) {
   charge_ = std::move(charge);
@@ -49,9 +49,10 @@ void BatchRun::SubmitMore() {
     });
   }
   if (answered_ < calls_.size()) return;
-  nlohmann::ordered_json reply;
-  reply["results"] = std::move(results_);
-  HttpReply answer = document_.Finish(200, reply);
+  JsonWriter json;
+  json.BeginObject().Name("results").BeginArray();
+  for (std::string& result : results_) json.Raw(std::exchange(result, {}));
+  HttpReply answer = document_.Finish(200, json.EndArray().EndObject().Take());
   if (session_) answer.headers.emplace_back(kSessionHeader, session_->ToText());
   done_(answer);
 }

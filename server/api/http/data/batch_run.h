@@ -6,8 +6,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
-
-#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
 
 #include "server/api/front.h"
 #include "server/api/http/data/batch_call.h"
@@ -42,7 +42,7 @@ class BatchRun : public std::enable_shared_from_this<BatchRun> {
   Done done_;
   std::unique_ptr<ReplyMemory::Charge> charge_;
   ReplyDocument document_;
-  nlohmann::ordered_json results_;
+  std::vector<std::string> results_;  // JSON objects
   size_t submitted_ = 0;
   size_t answered_ = 0;
   size_t value_bytes_ = 0;

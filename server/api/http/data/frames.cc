@@ -7,7 +7,6 @@
 
 #include "base/bytes.h"
 #include "base/text/base64.h"
-#include "server/api/http/http_json.h"
 #include "server/api/json_input.h"
 
 namespace eddy::server {
@@ -27,14 +26,14 @@ void ReplyDocument::AppendFrame(std::string_view bytes) {
   body_.append(bytes);
 }
 
-void ReplyDocument::SetValue(std::string_view bytes, nlohmann::ordered_json* object) {
-  if (!has_frames_) return SetBytesInJson("value", bytes, object);
+void ReplyDocument::WriteValue(std::string_view bytes, JsonWriter* json) {
+  if (!has_frames_) return WriteJsonBytes("value", bytes, json);
   AppendFrame(bytes);
-  (*object)["value_frame"] = frames_++;
+  json->Name("value_frame").Integer(frames_++);
 }
 
-HttpReply ReplyDocument::Finish(int status, const nlohmann::ordered_json& document) {
-  HttpReply reply = JsonReply(status, document);
+HttpReply ReplyDocument::Finish(int status, std::string document) {
+  HttpReply reply = JsonTextReply(status, std::move(document));
   if (!has_frames_) return reply;
   AppendFrame(reply.body);
   reply.type = kFramesType;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "server/api/http/http_json.h"
 #include "server/api/http/http_message.h"
 
 namespace eddy::server {
@@ -28,16 +30,16 @@ class ReplyDocument {
   // `bytes_expected`: of the values, so that the body is allocated once.
   explicit ReplyDocument(bool has_frames, size_t bytes_expected = 0);
 
-  // Sets "value", "value_base64" or "value_frame".
-  void SetValue(std::string_view bytes, nlohmann::ordered_json* object);
-  HttpReply Finish(int status, const nlohmann::ordered_json& document);
+  // Writes the member "value", "value_base64" or "value_frame".
+  void WriteValue(std::string_view bytes, JsonWriter* json);
+  HttpReply Finish(int status, std::string document);
 
  private:
   void AppendFrame(std::string_view bytes);
 
   bool has_frames_;
   std::string body_;
-  size_t frames_ = 0;
+  int64_t frames_ = 0;
 };
 
 class RequestDocument {

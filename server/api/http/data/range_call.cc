@@ -102,21 +102,24 @@ Result<wire::ClientRequest> ReadRangeRequest(const HttpRequest& request, RangeKi
   return call;
 }
 
-nlohmann::ordered_json RowsOfPage(const wire::RowPage& page, RangeKind kind, WallTime now,
-                                  ReplyDocument* document) {
-  auto rows = nlohmann::ordered_json::array();
+void WriteRowsOfPage(const wire::RowPage& page, RangeKind kind, WallTime now,
+                     ReplyDocument* document, JsonWriter* json) {
+  json->Name(kind == RangeKind::kLookUp ? "keys" : "rows").BeginArray();
   for (const wire::RowPage::Row& row : page.rows) {
-    nlohmann::ordered_json& object = rows.emplace_back();
+    json->BeginObject();
     if (kind == RangeKind::kLookUp) {
-      object["term"] = row.term;
-      SetKeyInJson(row.name, &object);
+      nlohmann::ordered_json names;
+      names["term"] = row.term;
+      SetKeyInJson(row.name, &names);
+      WriteJsonMembers(names, json);
     } else {
-      SetBytesInJson("sort", RowKey::Parse(row.name).value_or(RowKey()).sort, &object);
+      WriteJsonBytes("sort", RowKey::Parse(row.name).value_or(RowKey()).sort, json);
     }
-    SetShownKey(*row.read, {.with_values = ShownBytesOf(*row.read) <= kRecordBytesMax}, now,
-                document, &object);
+    WriteShownKey(*row.read, {.with_values = ShownBytesOf(*row.read) <= kRecordBytesMax}, now,
+                  document, json);
+    json->EndObject();
   }
-  return rows;
+  json->EndArray();
 }
 
 }  // namespace
@@ -151,21 +154,20 @@ HttpReply RangeReply(const wire::ClientReply& reply, RangeKind kind, bool has_fr
   const auto page = wire::RowPage::Decode(reply.result);
   if (!page) return RefuseInJson(page.error());
   ReplyDocument document(has_frames, reply.result.size());
-  // All members first, because the object copies them when it grows.
-  nlohmann::ordered_json json = {{kind == RangeKind::kDelete   ? "deleted"
-                                  : kind == RangeKind::kLookUp ? "keys"
-                                                               : "rows",
-                                  nullptr}};
-  if (page->next && kind == RangeKind::kLookUp) {
-    json["next"] = EncodeBase64(*page->next, Base64::kUrl);
-  } else if (page->next) {
-    SetBytesInJson("next", *page->next, &json);
+  JsonWriter json;
+  json.BeginObject();
+  if (kind == RangeKind::kDelete) {
+    json.Name("deleted").Integer(static_cast<int64_t>(page->changed));
+  } else {
+    WriteRowsOfPage(*page, kind, now, &document, &json);
   }
-  json["needed"] = reply.needed;
-  json["answered"] = reply.answered;
-  json.front() = kind == RangeKind::kDelete ? nlohmann::ordered_json(page->changed)
-                                            : RowsOfPage(*page, kind, now, &document);
-  return document.Finish(200, json);
+  if (page->next && kind == RangeKind::kLookUp) {
+    json.Name("next").String(EncodeBase64(*page->next, Base64::kUrl));
+  } else if (page->next) {
+    WriteJsonBytes("next", *page->next, &json);
+  }
+  json.Name("needed").Integer(reply.needed).Name("answered").Integer(reply.answered);
+  return document.Finish(200, json.EndObject().Take());
 }
 
 }  // namespace eddy::server

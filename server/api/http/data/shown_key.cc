@@ -1,6 +1,8 @@
 #include "server/api/http/data/shown_key.h"
 
-#include <utility>
+#include <cstdint>
+
+#include <nlohmann/json.hpp>
 
 #include "model/types/elements.h"
 #include "server/insight/keys/collection_json.h"
@@ -15,58 +17,57 @@ namespace eddy::server {
 
 namespace {
 
-// An object of ordered_json copies its members whenever it grows.
-void ReserveMembers(nlohmann::ordered_json* object, size_t more) {
-  if (object->is_null()) *object = nlohmann::ordered_json::object();
-  object->get_ref<nlohmann::ordered_json::object_t&>().reserve(object->size() + more);
+// Without `document`, it has no value.
+void WriteSiblingMembers(const wire::ShownSibling& sibling, WallTime expires_at,
+                         ReplyDocument* document, JsonWriter* json) {
+  json->Name("dot").String(lattice::DotToText(sibling.dot));
+  json->Name("written_ms").Integer(sibling.timestamp.wall().time_since_epoch().count());
+  json->Name("bytes").Integer(
+      sibling.left_out_bytes.value_or(static_cast<uint32_t>(sibling.value.size())));
+  if (expires_at != lattice::Sibling::kNever) {
+    json->Name("expires_at_ms").Integer(expires_at.time_since_epoch().count());
+  }
+  if (!sibling.metadata.empty()) {
+    nlohmann::ordered_json metadata;
+    insight::SetMetadata(sibling.metadata, &metadata);
+    WriteJsonMembers(metadata, json);
+  }
+  if (document != nullptr && !sibling.left_out_bytes) document->WriteValue(sibling.value, json);
 }
 
-// Without `document`, it has no value.
-nlohmann::ordered_json ShownSiblingObject(const wire::ShownSibling& sibling, WallTime expires_at,
-                                          ReplyDocument* document) {
-  constexpr size_t kMembersMax = 8;
-  nlohmann::ordered_json object;
-  ReserveMembers(&object, kMembersMax);
-  object["dot"] = lattice::DotToText(sibling.dot);
-  object["written_ms"] = sibling.timestamp.wall().time_since_epoch().count();
-  object["bytes"] = sibling.left_out_bytes.value_or(sibling.value.size());
-  if (expires_at != lattice::Sibling::kNever) {
-    object["expires_at_ms"] = expires_at.time_since_epoch().count();
-  }
-  if (!sibling.metadata.empty()) insight::SetMetadata(sibling.metadata, &object);
-  if (document != nullptr && !sibling.left_out_bytes) document->SetValue(sibling.value, &object);
-  return object;
+void WriteCollectionSibling(const wire::ClientReply& reply, WallTime now, JsonWriter* json) {
+  const auto collection = ShownCollection(reply, now);
+  if (!collection) return;
+  const wire::ShownSibling& sibling = reply.siblings.front();
+  WriteSiblingMembers(sibling, sibling.expires_at, nullptr, &json->BeginObject());
+  json->Name("type").String(types::NameOf(collection->type));
+  json->Name("value").Raw(JsonTextOf(insight::ToJson(*collection))).EndObject();
 }
 
 }  // namespace
 
-void SetShownKey(const wire::ClientReply& reply, const ShownForm& form, WallTime now,
-                 ReplyDocument* document, nlohmann::ordered_json* object) {
-  constexpr size_t kMembersMax = 6;
-  ReserveMembers(object, kMembersMax);
-  (*object)["context"] = wire::ContextTokenToText(reply.context);
-  if (std::string version = ShownVersionOf(reply, now); !version.empty()) {
-    (*object)["version"] = std::move(version);
+void WriteShownKey(const wire::ClientReply& reply, const ShownForm& form, WallTime now,
+                   ReplyDocument* document, JsonWriter* json) {
+  json->Name("context").String(wire::ContextTokenToText(reply.context));
+  if (const std::string version = ShownVersionOf(reply, now); !version.empty()) {
+    json->Name("version").String(version);
   }
-  auto& siblings = (*object)["siblings"] = nlohmann::ordered_json::array();
-  if (!form.with_values) document = nullptr;
-  if (form.all || reply.siblings.size() == 1) {
-    for (const wire::ShownSibling& sibling : reply.siblings) {
-      siblings.push_back(ShownSiblingObject(sibling, sibling.expires_at, document));
-    }
+  const auto write = [&](const wire::ShownSibling& sibling, WallTime expires_at) {
+    WriteSiblingMembers(sibling, expires_at, form.with_values ? document : nullptr,
+                        &json->BeginObject());
+    json->EndObject();
+  };
+  json->Name("siblings").BeginArray();
+  if (form.with_values && ShowsCollection(reply)) {
+    WriteCollectionSibling(reply, now, json);
+  } else if (form.all || reply.siblings.size() == 1) {
+    for (const wire::ShownSibling& sibling : reply.siblings) write(sibling, sibling.expires_at);
   } else {
     for (const wire::DistinctValue& value : wire::DistinctValues(reply.siblings)) {
-      siblings.push_back(
-          ShownSiblingObject(reply.siblings[value.index], value.expires_at, document));
+      write(reply.siblings[value.index], value.expires_at);
     }
   }
-  if (!form.with_values || !ShowsCollection(reply)) return;
-  if (const auto collection = ShownCollection(reply, now)) {
-    siblings.front()["type"] = types::NameOf(collection->type);
-    siblings.front()["value"] = insight::ToJson(*collection);
-  } else {
-    siblings.clear();
-  }
+  json->EndArray();
 }
 
 std::string ShownVersionOf(const wire::ClientReply& reply, WallTime now) {

@@ -6,11 +6,10 @@
 #include <optional>
 #include <string>
 
-#include <nlohmann/json.hpp>
-
 #include "base/time.h"
 #include "model/types/collection.h"
 #include "server/api/http/data/frames.h"
+#include "server/api/http/http_json.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {
@@ -21,10 +20,10 @@ struct ShownForm {
   bool has_frames = false;
 };
 
-// Sets "context", "version" if the key exists, and "siblings". Requires a read that has asked for
+// Writes "context", "version" if the key exists, and "siblings". Requires a read that has asked for
 // the record. A collection is one sibling with a "type", whose "value" is JSON.
-void SetShownKey(const wire::ClientReply& reply, const ShownForm& form, WallTime now,
-                 ReplyDocument* document, nlohmann::ordered_json* object);
+void WriteShownKey(const wire::ClientReply& reply, const ShownForm& form, WallTime now,
+                   ReplyDocument* document, JsonWriter* json);
 
 // The ETag's text; empty: there is no key.
 std::string ShownVersionOf(const wire::ClientReply& reply, WallTime now);
