@@ -50,8 +50,7 @@ def batches_and_large_values(nodes: Eddy) -> None:
     """The cells of `./dev bench --peers` that http_requests does not cover."""
     store = EddyStore(nodes)
     for name in ("4MB", "conditional", "batches", "rows"):
-        # On a slow machine a page of rows may end early.
-        work.measure(store, work.WORKS[name], f"{name}-", seconds=1, checks_reads=False)
+        work.measure(store, work.WORKS[name], f"{name}-", seconds=1, is_warm_up=True)
 
 
 def other_commands(nodes: Eddy) -> None:

@@ -38,7 +38,7 @@ class PeersBenchTest(unittest.TestCase):
             done = self.bench("--work", "100B", "--cassandra-jars", empty, PATH=empty)
         for name in ("Cassandra", "Garage", "etcd", "Python", "JavaScript", "Go", "Java"):
             self.assertIn(f"bench: without {name}: ", done.stderr)
-        self.assertRegex(done.stdout, r"\| read 100 B +\| [\d,]+ +\|\n")
+        self.assertRegex(done.stdout, r"\| read 100 B +\| [\d,]+\*? +\|\n")
 
     def test_each_client_library_has_rates(self):
         for language, program in {"Python": "python3", "JavaScript": "node", "Go": "go", "Java": "mvn"}.items():

@@ -83,13 +83,13 @@ class CqlChannel(Channel):
         super().__init__(address)
         self.ask(frame(STARTUP, b"\0\1" + sized(b"CQL_VERSION", 2) + sized(b"3.0.0", 2)))
 
-    def take_reply(self) -> bytearray | None:
-        if len(self.received) < FRAME_HEAD.size:
+    def take_reply(self) -> memoryview | None:
+        if self.filled < FRAME_HEAD.size:
             return None
-        *_, opcode, body_bytes = FRAME_HEAD.unpack_from(self.received)
+        *_, opcode, body_bytes = FRAME_HEAD.unpack_from(self.buffer)
         body = self.take(FRAME_HEAD.size, body_bytes)
         if body is not None and opcode == ERROR:
-            fail(f"Cassandra has refused a request: {body[6:500].decode(errors='replace')}")
+            fail(f"Cassandra has refused a request: {bytes(body[6:500]).decode(errors='replace')}")
         return body
 
 
@@ -101,14 +101,14 @@ class CassandraStore(Store):
             self.insist(host, frame(QUERY, sized(text.encode()) + QUORUM + b"\0"))
         # All nodes give a statement the same id.
         replies = {name: self.insist(host, frame(PREPARE, sized(text.encode()))) for host in hosts for name, text in STATEMENTS.items()}
-        self.ids = {name: bytes(reply[4:6 + reply[5]]) for name, reply in replies.items()}
+        self.ids = {name: reply[4:6 + reply[5]] for name, reply in replies.items()}
         for host in hosts:
             self.insist(host, self.put("ready", b"yes"))
 
     def connect(self, host: str) -> Channel:
         return CqlChannel((host, CQL_PORT))
 
-    def confirms(self, operation: str, keys: int, body: bytearray) -> bool:
+    def confirms(self, operation: str, keys: int, body: bytes) -> bool:
         return operation != "create" or body.endswith(sized(b"\1"))  # the column [applied]
 
     def execute(self, statement: str, *values: bytes) -> bytes:

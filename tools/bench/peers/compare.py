@@ -4,7 +4,8 @@ installed is left out. Then it measures Eddy's client libraries, with one reques
 Each store has three nodes on loopback and three copies, and syncs a write on two nodes before it acknowledges. One client writes new
 keys with random values and reads them, on 18 connections to all nodes (three for 4 MB, batches and rows), with one request in flight
 on each. The stores take turns, and the tables show medians. CPU time is that of a store's three nodes, until they are idle again.
-The client shares the machine and is written in Python, so it can limit the highest rates, but not the CPU times.
+The client shares the machine and is written in Python. A star marks a rate that it may have limited, because it was busy for most
+of the time. The CPU times do not include it. A whole run takes about 22 minutes.
 
 Cassandra is loaded for ten minutes first, because it is up to five times slower until its code is compiled. It needs 13 GB of memory."""
 
@@ -20,12 +21,15 @@ from collections.abc import Callable
 from typing import Any
 
 from bench_console import check_programs, count, folder_of, list_of, named, parser_of, positive, say, show, show_json
+from bench_servers import settle
 from peers import cassandra_store, eddy_store, etcd_store, garage_store, libraries, work
 from peers.stores import Store
 
 PEERS = {"Cassandra": cassandra_store, "Garage": garage_store, "etcd": etcd_store}
 CHOICES = ("eddy", "cassandra", "garage", "etcd", "python", "javascript", "go", "java")
 EDDY, OTHER = "Eddy", "other build"
+WARM_UP_SECONDS = 0.5  # of each work
+CLIENT_BUSY_SHARE = 0.75
 Row = dict[str, Any]
 
 
@@ -41,7 +45,7 @@ def warm_up(options: argparse.Namespace, store: Store, seconds: float) -> None:
         for name in options.work:
             each = work.WORKS[name]
             if number == 0 or each.value_bytes <= 1000:
-                work.measure(store, each, f"warm-{name}-{number if each.write == 'create' else 0}-", options.seconds)
+                work.measure(store, each, f"warm-{name}-{number if each.write == 'create' else 0}-", WARM_UP_SECONDS, is_warm_up=True)
         if time.monotonic() >= end or all(work.WORKS[name].value_bytes > 1000 for name in options.work):
             return
 
@@ -74,7 +78,8 @@ def compare_libraries(options: argparse.Namespace, builds: dict[str, Store], mis
             say(options, f"the client for {language}")
             rates: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
             for keys, number, (name, store) in itertools.product(libraries.TITLES, range(options.rounds), builds.items()):
-                for title, rate in libraries.measure(library, store.servers, f"{language}-{keys}-{number}-", keys, options.seconds).items():
+                prefix = f"{language}-{keys}-{number}-"
+                for title, rate in libraries.measure(library, store.servers, prefix, keys, options.seconds / 2).items():
                     rates[title][name].append(rate)
             for title, by_build in rates.items():
                 medians = {name: statistics.median(rounds) for name, rounds in by_build.items()}
@@ -86,7 +91,10 @@ def compare_libraries(options: argparse.Namespace, builds: dict[str, Store], mis
 def show_figure(heading: str, rows: list[Row], figure: str, ratio: str, shown: Callable[[float], str] = count) -> None:
     def cell(row: Row, name: str) -> str:
         own = row["stores"].get(name)
-        return "-" if own is None else shown(own[figure]) + ("" if name == EDDY else f" ({own[ratio]:.2f})")
+        if own is None:
+            return "-"
+        star = "*" if figure == "keys_per_s" and own.get("client_us", 0) * own["keys_per_s"] > 1e6 * CLIENT_BUSY_SHARE else ""
+        return shown(own[figure]) + star + ("" if name == EDDY else f" ({own[ratio]:.2f})")
 
     def least_ratio(row: Row) -> str:
         ratios = [own[ratio] for name, own in row["stores"].items() if name in PEERS]
@@ -108,7 +116,7 @@ def parse_options(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument("--work", type=list_of(str, tuple(work.WORKS)), default=list(work.WORKS), metavar="NAMES",
                         help=f"for the stores, some of {','.join(work.WORKS)} [all]")
     parser.add_argument("--against", metavar="DIR", help="also measure the eddyd and eddyctl in this folder, with the same clients")
-    parser.add_argument("--seconds", type=positive, metavar="N", help="of a measurement [2]")
+    parser.add_argument("--seconds", type=positive, metavar="N", help="of a measurement, and half as many for a client library [2]")
     parser.add_argument("--rounds", type=positive, metavar="N", help="[3]")
     parser.add_argument("--cassandra-warm-up", type=positive, metavar="SECONDS", help="[600]")
     parser.add_argument("--cassandra-heap", metavar="SIZE", help="of each node [3g]")
@@ -144,6 +152,7 @@ def main(arguments: list[str]) -> None:
                     if seconds or not options.quick:
                         say(options, f"warming up {name}")
                         warm_up(options, store, seconds)
+                        settle(store.servers)
                 rows = compare_stores(options, stores)
         clients = compare_libraries(options, own, missing)
     if options.json:
@@ -153,4 +162,5 @@ def main(arguments: list[str]) -> None:
     show_figure("CPU us per key", rows, "cpu_us", "cpu_ratio", lambda us: f"{us:,.1f}")
     show_figure("keys/s of a client", clients, "keys_per_s", "rate_ratio")
     if len(stores) > 1:
-        print("In brackets: how many times better Eddy is. A dash: the store has no such operation.")
+        print("In brackets: how many times better Eddy is. A dash: the store has no such operation. "
+              "A star: the load client may have limited the rate.")

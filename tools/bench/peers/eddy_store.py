@@ -35,7 +35,7 @@ class EddyStore(Store):
     def connect(self, host: str) -> Channel:
         return HttpChannel((host, HTTP_PORT))
 
-    def confirms(self, operation: str, keys: int, body: bytearray) -> bool:
+    def confirms(self, operation: str, keys: int, body: bytes) -> bool:
         return keys == 1 or body.count(b'"status":204') == keys
 
     def put(self, key: str, value: bytes) -> bytes:

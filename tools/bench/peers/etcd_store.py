@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+import struct
 from collections.abc import Iterator
 
 from bench_clients import Address
@@ -17,6 +18,7 @@ INITIAL_WINDOW_SETTING = b"\0\4"
 WINDOW_BYTES_DEFAULT = 65535
 FRAME_BYTES_MAX = 16384
 OWN_WINDOW = (1 << 30).to_bytes(4, "big")
+FRAME_HEAD = struct.Struct(">IBI")
 GRPC_HEAD_BYTES = 5
 
 
@@ -44,12 +46,15 @@ class GrpcChannel(Channel):
         super().__init__(address)
         self.stream = -1
         self.unsent = memoryview(b"")
-        self.body = bytearray()
+        # The buffer begins with the body so far. Frames from `parsed` on have not been looked at.
+        self.body_bytes = self.parsed = 0
         self.initial_window = self.connection_window = self.stream_window = WINDOW_BYTES_DEFAULT
         self.output = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", frame(SETTINGS, 0, 0, INITIAL_WINDOW_SETTING + OWN_WINDOW),
                        frame(WINDOW_UPDATE, 0, 0, OWN_WINDOW)]
 
     def send(self, request: bytes) -> None:
+        self.buffer.move(0, self.parsed, self.filled - self.parsed)
+        self.body_bytes, self.parsed, self.filled = 0, 0, self.filled - self.parsed
         self.stream += 2
         self.stream_window = self.initial_window
         self.output.append(frame(HEADERS, END_HEADERS, self.stream, request[1:1 + request[0]]))
@@ -66,13 +71,13 @@ class GrpcChannel(Channel):
             self.socket.sendall(b"".join(self.output))
             self.output.clear()
 
-    def take_control_frame(self, kind: int, flags: int, stream: int, payload: bytearray) -> None:
+    def take_control_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
         if kind == WINDOW_UPDATE and stream == 0:
             self.connection_window += int.from_bytes(payload, "big")
         elif kind == WINDOW_UPDATE and stream == self.stream:
             self.stream_window += int.from_bytes(payload, "big")
         elif kind == PING and not flags & ACK:
-            self.output.append(frame(PING, ACK, 0, bytes(payload)))
+            self.output.append(frame(PING, ACK, 0, payload))
         elif kind == SETTINGS and not flags & ACK:
             for at in range(0, len(payload), 6):
                 if payload.startswith(INITIAL_WINDOW_SETTING, at):
@@ -83,20 +88,23 @@ class GrpcChannel(Channel):
         elif kind == GOAWAY or (kind == RST_STREAM and stream == self.stream):
             fail("etcd has broken off a request")
 
-    def take_reply(self) -> bytearray | None:
-        received = self.received
-        while len(received) >= (end := FRAME_HEAD_BYTES + int.from_bytes(received[:3], "big")):
-            kind, flags, stream, payload = received[3], received[4], int.from_bytes(received[5:9], "big"), received[FRAME_HEAD_BYTES:end]
-            del received[:end]
+    def take_reply(self) -> memoryview | None:
+        while (begin := self.parsed + FRAME_HEAD_BYTES) <= self.filled:
+            size_and_kind, flags, stream = FRAME_HEAD.unpack_from(self.buffer, self.parsed)
+            size, kind = divmod(size_and_kind, 256)
+            if begin + size > self.filled:
+                break
+            self.parsed = begin + size
             if kind == DATA:
-                self.body += payload
+                self.buffer.move(self.body_bytes, begin, size)
+                self.body_bytes += size
             elif kind == HEADERS and flags & END_STREAM:
-                body, self.body = self.body or fail("etcd has refused a request: is the machine busy? Try again"), bytearray()
-                self.output.append(frame(WINDOW_UPDATE, 0, 0, len(body).to_bytes(4, "big")))
-                del body[:GRPC_HEAD_BYTES]
-                return body
+                if self.body_bytes == 0:
+                    fail("etcd has refused a request: is the machine busy? Try again")
+                self.output.append(frame(WINDOW_UPDATE, 0, 0, self.body_bytes.to_bytes(4, "big")))
+                return self.view[GRPC_HEAD_BYTES:self.body_bytes]
             else:
-                self.take_control_frame(kind, flags, stream, payload)
+                self.take_control_frame(kind, flags, stream, self.buffer[begin:self.parsed])
         self.flush()
         return None
 
@@ -112,7 +120,7 @@ class EtcdStore(Store):
     def connect(self, host: str) -> Channel:
         return GrpcChannel((host, CLIENT_PORT))
 
-    def confirms(self, operation: str, keys: int, body: bytearray) -> bool:
+    def confirms(self, operation: str, keys: int, body: bytes) -> bool:
         # In the reply to a transaction, `succeeded` follows the header.
         return operation == "put" or body.startswith(b"\x10\x01", 2 + body[1])
 

@@ -4,9 +4,9 @@ is not at a disadvantage."""
 import contextlib
 import itertools
 import random
-import selectors
+import select
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from bench_clients import PATIENCE_SECONDS
@@ -45,6 +45,7 @@ class Figures(NamedTuple):
     keys_per_s: float
     cpu_us: float  # of the servers, for a key, until they are idle again
     p99_ms: float
+    client_us: float  # the CPU time of this program, for a key
 
 
 def request_of(store: Store, work: Work, operation: str, prefix: str, number: int) -> bytes:
@@ -69,54 +70,64 @@ def request_of(store: Store, work: Work, operation: str, prefix: str, number: in
     return store.get_rows(f"{prefix}{number % KEYS_WITH_ROWS}", numbers)
 
 
-def play(store: Store, work: Work, requests: Iterable[bytes], seconds: float, check: Callable[[bytearray], None]) -> tuple[int, Figures]:
+def play(store: Store, work: Work, requests: Iterable[bytes], seconds: float, check: Callable[[memoryview], None],
+         settle_seconds: float) -> tuple[int, Figures]:
     """Sends the first requests, as many as the time allows, and returns their number. The connections go to all three nodes."""
     unsent, latencies = iter(requests), []
-    with selectors.DefaultSelector() as selector, contextlib.ExitStack() as opened:
-        channels = [store.connect(store.servers.host(k % 3 + 1)) for k in range(work.connections)]
-        cpu_before, began = cpu_seconds(store.servers.processes), time.monotonic()
+    with select.epoll() as poll, contextlib.ExitStack() as opened:
+        channels = {}
+        for k in range(work.connections):
+            channel = store.connect(store.servers.host(k % 3 + 1))
+            channels[opened.enter_context(channel.socket).fileno()] = channel
+            poll.register(channel.socket, select.EPOLLIN)
+        cpu_before, own_cpu_before, began = cpu_seconds(store.servers.processes), time.process_time(), time.monotonic()
         sent_at = {}
-        for channel in channels:
-            selector.register(opened.enter_context(channel.socket), selectors.EVENT_READ, channel)
-            sent_at[channel] = time.monotonic()
+        for descriptor, channel in channels.items():
+            sent_at[descriptor] = time.monotonic()
             channel.send(next(unsent))
-        while selector.get_map():
-            for ready, _ in selector.select(PATIENCE_SECONDS) or fail(f"no reply within {PATIENCE_SECONDS} s"):
-                channel = ready.data
+        while sent_at:
+            for descriptor, _ in poll.poll(PATIENCE_SECONDS) or fail(f"no reply within {PATIENCE_SECONDS} s"):
+                channel = channels[descriptor]
                 if (body := channel.receive()) is None:
                     continue
                 check(body)
                 now = time.monotonic()
-                latencies.append(now - sent_at[channel])
-                sent_at[channel] = now
+                latencies.append(now - sent_at[descriptor])
                 if now < began + seconds and (request := next(unsent, None)):
+                    sent_at[descriptor] = now
                     channel.send(request)
                 else:
-                    selector.unregister(channel.socket)
-        took = time.monotonic() - began
-    settle(store.servers, seconds=min(SETTLE_SECONDS, 3 * seconds))
+                    del sent_at[descriptor]
+                    poll.unregister(descriptor)
+        took, own_cpu = time.monotonic() - began, time.process_time() - own_cpu_before
+    settle(store.servers, seconds=settle_seconds)
     keys = len(latencies) * work.keys
     return len(latencies), Figures(keys / took, 1e6 * (cpu_seconds(store.servers.processes) - cpu_before) / keys,
-                                   1e3 * sorted(latencies)[len(latencies) * 99 // 100])
+                                   1e3 * sorted(latencies)[len(latencies) * 99 // 100], 1e6 * own_cpu / keys)
 
 
-def measure(store: Store, work: Work, prefix: str, seconds: float, checks_reads: bool = True) -> dict[str, Figures]:
-    """By the name of the table's row. Empty if the store lacks the operation. Fails unless every request succeeds."""
-    def check_write(body: bytearray) -> None:
-        if not store.confirms(work.write, work.keys, body):
+def measure(store: Store, work: Work, prefix: str, seconds: float, is_warm_up: bool = False) -> dict[str, Figures]:
+    """By the name of the table's row. Empty if the store lacks the operation. Fails unless every request succeeds.
+    A warm-up makes no pauses, and accepts a page that a slow machine has ended early."""
+    def check_write(body: memoryview) -> None:
+        if not store.confirms(work.write, work.keys, bytes(body)):
             fail(f"a write of {work.title} was not done: {bytes(body[:500])!r}")
 
-    def check_read(body: bytearray) -> None:
-        if checks_reads and len(body) < work.keys * work.value_bytes:
+    def check_read(body: memoryview) -> None:
+        if not is_warm_up and len(body) < work.keys * work.value_bytes:
             fail(f"a read of {work.title} has returned only {len(body)} bytes: {bytes(body[:500])!r}")
+
+    def requests(operation: str, numbers: Iterable[int]) -> Iterator[bytes]:
+        return (request_of(store, work, operation, prefix, number) for number in numbers)
 
     if work.write in store.lacks:
         return {}
     most = int(seconds * min(REQUESTS_PER_SECOND_MAX, BYTES_PER_SECOND_MAX / (work.keys * work.value_bytes)))
-    writes = [request_of(store, work, work.write, prefix, number) for number in range(max(most, work.connections))]
-    written, of_writes = play(store, work, writes, seconds, check_write)
+    writes = requests(work.write, range(max(most, work.connections)))
+    written, of_writes = play(store, work, writes if is_warm_up else list(writes), seconds, check_write,
+                              settle_seconds=0 if is_warm_up else min(SETTLE_SECONDS, 3 * seconds))
     if work.read is None:
         return {f"write {work.title}": of_writes}
-    numbers = random.sample(range(written), min(written, DISTINCT_READS_MAX))
-    reads = [request_of(store, work, work.read, prefix, number) for number in numbers]
-    return {f"write {work.title}": of_writes, f"read {work.title}": play(store, work, itertools.cycle(reads), seconds, check_read)[1]}
+    reads = list(requests(work.read, random.sample(range(written), min(written, DISTINCT_READS_MAX))))
+    _, of_reads = play(store, work, itertools.cycle(reads), seconds, check_read, settle_seconds=0)
+    return {f"write {work.title}": of_writes, f"read {work.title}": of_reads}
