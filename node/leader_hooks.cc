@@ -28,6 +28,8 @@ void WatchForHang(OpContext& context, PeerIndex peer) {
   if (context.router.leadership().Announces(peer)) context.hangs.Await(context, peer);
 }
 
+bool SeemsHung(const OpContext& context, PeerIndex peer) { return context.hangs.SeemsHung(peer); }
+
 void RouteRefused(OpContext& context, ParkedWrite&& write, PeerIndex by,
                   wire::ForwardReply&& reply) {
   context.router.Refused(context, std::move(write), by, std::move(reply));

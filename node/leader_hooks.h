@@ -16,6 +16,8 @@ bool HasPenaltyForSlowness(const OpContext& context, PeerIndex peer);
 
 // A forwarded request waits for the peer, so the node checks whether that peer hangs.
 void WatchForHang(OpContext& context, PeerIndex peer);
+// Whether that check has found the peer silent, whatever the other members hear from it.
+bool SeemsHung(const OpContext& context, PeerIndex peer);
 
 // These three give a forwarded request back, to be routed again in the order of its connection.
 // `by` has not done it.

@@ -268,7 +268,10 @@ bool ForwardOp::OnTick(OpContext& context) {
     if (queued_ || now < last.at + Patience(context)) return false;
     if (patient_) context.peers.LeftUnanswered(asked);
     patient_ = false;
-    if (coordinator_ != kSelf || !OthersAreLeft(context)) return false;
+    // A read leaves the node that it names only if the link from that node is silent.
+    const bool may_leave =
+        coordinator_ == kSelf || (!IsRouted() && leaders::SeemsHung(context, asked));
+    if (!may_leave || !OthersAreLeft(context)) return false;
     // Who has answered nobody since is not busy but gone: that is no matter of load.
     const bool gone = now >= last.at + 2 * context.options.hedge_max &&
                       context.peers.TimeOf(asked, work()).last_at() < last.at;

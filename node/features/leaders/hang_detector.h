@@ -39,6 +39,11 @@ class HangDetector {
   }
   // A command waits for the peer's reply.
   void Await(OpContext& context, PeerIndex peer);
+  // Whether this node votes that the peer hangs.
+  bool SeemsHung(PeerIndex peer) const {
+    const auto watch = watched_.find(peer);
+    return watch != watched_.end() && watch->second.silent_for >= kHungAfter;
+  }
   // This node is about to run a long script. `members`: all but this node.
   void AnnounceBusy(OpContext& context, std::span<const PeerIndex> members);
   void Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice);
