@@ -27,6 +27,7 @@ eddy_library(eddy_sim
           checkers/redis/batch_judge.cc checkers/redis/counter_judge.cc checkers/redis/feed_judge.cc checkers/redis/job_judge.cc
           checkers/redis/overwrite_judge.cc checkers/redis/pipeline_judge.cc
           checkers/redis/later_change_judge.cc checkers/redis/slot_judge.cc
+          checkers/redis/race_judge.cc
           checkers/redis/entry_judge.cc checkers/redis/row_checker.cc checkers/redis/sequence_history.cc checkers/redis/sequence_judge.cc
           checkers/redis/database_judge.cc checkers/redis/member_judge.cc
           checkers/redis/cache_judge.cc

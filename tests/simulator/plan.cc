@@ -392,6 +392,10 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
                  .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
   if (linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
   plan->redis->has_log = options.log;
+  // A SET and a clearly later change must fit into one partition, after its sides have noticed it.
+  if (plan->focus == "split" && !plan->redis->linearizable() && options.seed % 4 == 0) {
+    plan->faults.lasts = {seconds(6), seconds(9)};
+  }
   DrawLogLimits(Random(options.seed ^ 0x70616765), plan);
   plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {

@@ -25,11 +25,13 @@ struct FocusedHunt {
   std::string_view focus;
   bool linearizable = false;
   uint32_t nodes = 3;
+  std::chrono::seconds length{5};
 };
 
 constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "stage-mute", .focus = "leave", .nodes = 4},
-    {.bug = "set-erases-later", .focus = "split", .nodes = 5},
+    {.bug = "set-erases-later", .focus = "split", .nodes = 5, .length = std::chrono::seconds(10)},
+    {.bug = "condition-in-steps", .focus = "none"},
     {.bug = "runs-behind-failure", .focus = "split"},
     {.bug = "promise-forgotten", .focus = "reset", .linearizable = true},
     {.bug = "votes-for-all", .focus = "split", .linearizable = true},
@@ -44,11 +46,10 @@ constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
 });
 
 void NarrowHunt(PlantedBug bug, RunOptions* options) {
-  constexpr std::chrono::seconds kShortRun{5};
   const std::string_view name = kPlantedBugNames[static_cast<size_t>(bug)];
   const auto* const hunt = std::ranges::find(kFocusedHunts, name, &FocusedHunt::bug);
   if (hunt != kFocusedHunts.end()) {
-    options->length = kShortRun;
+    options->length = hunt->length;
     options->plan.nodes = hunt->nodes;
     options->plan.operations_per_second = 1;
     options->plan.focus = hunt->focus;
@@ -73,6 +74,9 @@ bool MayExpose(PlantedBug bug, uint64_t seed) {
   if (bug >= PlantedBug::kEvictedReturns && bug <= PlantedBug::kCountsExpired) {
     const Plan plan = DrawPlan(options);
     return plan.redis && plan.redis->cache;
+  }
+  if (bug == PlantedBug::kSetErasesLater) {
+    return DrawPlan(options).faults.lasts.least > std::chrono::seconds(4);
   }
   if (bug == PlantedBug::kSlowAskedFirst) return DrawPlan(options).limp != Limp::kNone;
   if (bug == PlantedBug::kLoopStallsUntold) {

@@ -109,6 +109,7 @@ enum class PlantedBug : uint16_t {
   kCommitRepeats,      // likewise, among the programs that share a linearizable commit
   kGroupUnrecorded,    // a shared linearizable commit records only its first command
   kGuessAnswered,      // a program that runs again is answered with what it has made of its guesses
+  kConditionInSteps,   // MSETNX across hash slots reads its keys, and then writes them
   kBatchTorn,          // now and then a transaction loses its last command
   kDoneIsBusy,         // now and then a write that was done is answered with TRYAGAIN
   kWriteBehind,        // a SET lets the connection's next command run before it
@@ -147,7 +148,7 @@ enum class PlantedBug : uint16_t {
   kZonesIgnored,          // a write is acknowledged from one zone, although another answers
   kRoundFloorLost,        // a node does not remember the rounds of removed keys
   kOwnClockTrusted,       // a node goes by its own clock, whatever the others' say
-  kReconnectionTrusted,   // a replica leads for a node that has not yet reconnected to the leader
+  kReconnectionTrusted,   // a node treats a new connection like one that has lasted
   kReturnsAtOnce,         // a start into a running cluster brings no penalty
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
@@ -428,6 +429,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "commit-repeats",
                         "group-unrecorded",
                         "guess-answered",
+                        "condition-in-steps",
                         "batch-torn",
                         "done-is-busy",
                         "write-behind",

@@ -39,6 +39,7 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().focus == kFocusFreeze) judges_.push_back(MakeWorkerJudge(this));
   if (plan().redis->linearizable() && random_.Chance(1, 2)) judges_.push_back(MakeTokenJudge(this));
   if (plan().focus == kFocusNone) judges_.push_back(MakeQueueJudge(this));
+  if (keeps_keys && plan().focus == kFocusNone) judges_.push_back(MakeRaceJudge(this));
   if (plan().seed % 3 == 0) judges_.push_back(MakeMemberJudge(this));
   if (plan().seed % 3 == 1 && !plan().redis->linearizable()) {
     judges_.push_back(MakeRemovalJudge(this));

@@ -11,7 +11,7 @@ namespace eddy::sim {
 enum class Rule : uint8_t {
   kElements,      // an element leaves a list only into a reply or another list
   kBatches,       // a transaction or script is stored whole or not at all
-  kMoves,         // so are SMOVE and MSET within one slot; LMOVE across slots loses nothing
+  kMoves,         // so are SMOVE, MSET and MSETNX, unless refused; LMOVE loses nothing
   kRefusals,      // a retriable error means that nothing changed
   kOrder,         // a connection's commands in one hash slot take effect in order
   kOverwrites,    // SET replaces all that was acknowledged before it, and no clearly later change

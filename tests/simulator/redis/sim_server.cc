@@ -97,7 +97,9 @@ SimServer::SimServer(Setting setting, Random random)
   if (setting_.plan->seed % 4 != 0) clients_.batch_limits = {.parts_max = 3, .reply_bytes_max = 11};
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
-    if (!bucket.one_order()) clients_.eventual_databases.insert(database);
+    if (!bucket.one_order() && setting_.bug != PlantedBug::kConditionInSteps) {
+      clients_.eventual_databases.insert(database);
+    }
     clients_.logged_databases[database] = bucket.keeps_log();
   }
   // A scenario has no Redis plan, and sets the limits of its buckets itself.
@@ -326,6 +328,20 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     auto step = *server::RespProgram::Unpack(UnpackWords(edit->words)->at(1));
     step.watched.clear();
     *request = server::RespRequestOf(step, {request->key});
+  }
+  if (setting_.bug == PlantedBug::kConditionInSteps && edit != nullptr &&
+      request->key.starts_with("claim") && FirstWord(edit->words) == node::kProgramCommand) {
+    const auto step = [whole = *request](decltype(request->action) action) {
+      return wire::ClientRequest{
+          .bucket = whole.bucket, .key = whole.key, .action = std::move(action)};
+    };
+    *done = [this, step, told = std::move(*done)](wire::ClientReply&& read) mutable {
+      if (!read.siblings.empty()) return told({.result = ":0\r\n"});
+      Submit(step(wire::PutAction{}),
+             [told = std::move(told)](wire::ClientReply&&) mutable { told({.result = ":1\r\n"}); });
+    };
+    *request = step(wire::GetAction{});
+    return true;
   }
   if (setting_.bug == PlantedBug::kGrowthUnreserved && edit != nullptr &&
       FirstWord(edit->words) == node::kProgramCommand) {

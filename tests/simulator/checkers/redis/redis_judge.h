@@ -87,7 +87,8 @@ std::unique_ptr<RedisJudge> MakeEntryJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeDatabaseJudge(RedisContext* context);
 // Requires Plan::connections.
 std::unique_ptr<RedisJudge> MakeConnectionJudge(RedisContext* context);
-// Requires a run without faults.
+// These two require a run without faults, and the second one that no key is evicted or flushed.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
+std::unique_ptr<RedisJudge> MakeRaceJudge(RedisContext* context);
 
 }  // namespace eddy::sim
