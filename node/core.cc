@@ -149,7 +149,11 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
                  wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
   }
   health_.hangs().Heard(now.monotonic, *peer);
-  if (readiness_.Refuses(context, *peer, message)) return;
+  if (readiness_.Refuses(context, *peer, message)) {
+    // A later record of the key may bring the write's effect.
+    if (std::holds_alternative<wire::WriteRequest>(message)) receipts.NoteGap(now.monotonic, from);
+    return;
+  }
   std::visit(
       [&]<class Body>(Body& body) {
         if constexpr (cluster::kIsOfCluster<Body>) {
@@ -221,7 +225,9 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
           : receipts.Note(context.now.monotonic, peers.IsReplaced(from, context.now.monotonic),
                           &request);
   if (request.confirmer == id()) {
-    context.Send(from, wire::WriteReply{.op = request.op, .is_arrival = true});
+    // A draft may be made of earlier ones, which a fallback node need not have received.
+    if (!request.hint_for.IsNone()) receipts.NoteGap(context.now.monotonic, peers.IdOf(from));
+    if (request.op != 0) context.Send(from, wire::WriteReply{.op = request.op, .is_arrival = true});
   }
   if (!HasSoundKeys(request) || !IsDurability(request.durability) ||
       !MayBeHintedFor(request.hint_for)) {
@@ -323,7 +329,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
   }
   const Origin origin{.to = ToForwarder{from, request.op},
                       .request = request.request.id,
-                      .since = context.now.monotonic,
+                      .since = context.now.monotonic - request.request.age,
                       .patient = request.patient,
                       .read_bytes_max = read_bytes_max,
                       .waits_since = request.waited

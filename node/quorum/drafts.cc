@@ -132,6 +132,31 @@ void Drafts::Release(Draft* draft) {
   for (const uint64_t key : draft->keys) --lines_[key].held;
 }
 
+MonotonicTime Drafts::NoteMade(uint64_t op, MonotonicTime since) {
+  const std::vector<uint64_t>& keys = drafts_.at(op).keys;
+  for (const uint64_t key : keys) since = std::min(since, lines_[key].since);
+  for (const uint64_t key : keys) lines_[key].since = since;
+  return since;
+}
+
+void Drafts::Hurry(std::string_view key, MonotonicTime now, MonotonicTime since,
+                   MonotonicTime deadline) {
+  if (now - since < deadline - now) return;
+  const auto hurry = [&](std::string_view each) {
+    const auto line = lines_.find(Hash64(each));
+    if (line != lines_.end()) line->second.is_hurried = true;
+    return line != lines_.end();
+  };
+  if (hurry(key) || !awaited_.contains(Hash64(key))) return;
+  // A batch with this key waits for the draft of another one.
+  for (const storage::StoreVerb& verb : waiting_) hurry(verb.key);
+}
+
+bool Drafts::IsHurried(uint64_t op) const {
+  return std::ranges::any_of(drafts_.at(op).keys,
+                             [&](uint64_t key) { return lines_.at(key).is_hurried; });
+}
+
 void Drafts::End(uint64_t op) {
   auto draft = drafts_.extract(op);
   if (draft.empty()) return;

@@ -8,7 +8,8 @@
 // waits until the key's drafts have ended, because its context would otherwise claim their dots
 // without their effects. Only the writes of one event-loop iteration need not wait for each other:
 // they form a series of drafts, each made of the one before. Joins never wait, so two leaders of a
-// key cannot block each other.
+// key cannot block each other. A request that needs no other node waits for half of its time, and
+// then ends the drafts that are still held.
 //
 // Every waiting verb belongs to an operation, which bounds their number. Part of the node, on its
 // thread.
@@ -24,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/time.h"
 #include "model/record/record.h"
 #include "storage/verb.h"
 
@@ -34,6 +36,13 @@ class Drafts {
   // Takes the verbs that have to wait out of `verbs`, puts back those that need not any more, and
   // marks the drafts. Call it last before the effects are taken, with the node's present history.
   void Admit(std::vector<storage::StoreVerb>* verbs, lattice::History history);
+
+  // The store has made the operation's draft, of commands that began to arrive at `since`. Returns
+  // the same time for all commands whose effects it has.
+  MonotonicTime NoteMade(uint64_t op, MonotonicTime since);
+  // For a request that needs no other node, and may be waiting for the key's drafts.
+  void Hurry(std::string_view key, MonotonicTime now, MonotonicTime since, MonotonicTime deadline);
+  bool IsHurried(uint64_t op) const;
 
   // The operation's draft is stored, was refused, or is lost. Ignores an operation without one.
   void End(uint64_t op);
@@ -52,6 +61,8 @@ class Drafts {
     uint32_t held = 0;  // of the open ones
     uint32_t series = 0;
     size_t last = 0;  // the place of the last one among the verbs that its series was admitted with
+    MonotonicTime since = MonotonicTime::max();  // the least of NoteMade
+    bool is_hurried = false;
   };
   struct Draft {
     std::vector<uint64_t> keys;

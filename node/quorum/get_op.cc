@@ -9,6 +9,7 @@
 
 #include "model/record/forgotten_key.h"
 #include "node/leader_hooks.h"
+#include "node/quorum/drafts.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
@@ -146,6 +147,10 @@ bool GetOp::OnTick(OpContext& context) {
     return true;
   }
   if (phase_ == Phase::kAnswered) return false;
+  if (coordination_.quorum.r == 1) {
+    context.drafts.Hurry(coordination_.key, context.now.monotonic, coordination_.origin.since,
+                         coordination_.deadline);
+  }
   const bool heirs_late = phase_ == Phase::kWritingBack && !without_heirs_ && !NeedsHeirs() &&
                           context.now.monotonic >= heirs_until_;
   if (!hedge_at_) hedge_at_ = waits_since_ + HedgeAfter(context);

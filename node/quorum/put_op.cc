@@ -49,7 +49,8 @@ void AlsoConsultReadQuorum(Coordination* write) {
 PutOp::PutOp(Coordination&& coordination)
     : coordination_(std::move(coordination)),
       own_place_(placement().PlaceOf(kSelf)),
-      own_stands_in_(own_place_ == placement().replicas.size()) {
+      own_stands_in_(own_place_ == placement().replicas.size()),
+      commands_since_(coordination_.origin.since) {
   if (own_stands_in_) own_place_ = 0;
 }
 
@@ -84,6 +85,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
     grows_ = batch->grows;
     batch_ = std::move(batch->edits);
     notes_.SetReceipts(std::move(batch->receipts));
+    commands_since_ = std::min(commands_since_, batch->since);
     return {};
   }
   if (auto* const restore = std::get_if<Restore>(&payload)) {
@@ -229,6 +231,9 @@ void PutOp::StoreDraft(OpContext& context) {
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
     if ((hints_after_draft_ & PlaceBit(place)) != 0) KeepHint(context, place);
   }
+  for (auto& [peer, write] : std::exchange(sends_after_draft_, {})) {
+    context.Send(peer, std::move(write));
+  }
 }
 
 void PutOp::AbandonDraft(OpContext& context) {
@@ -299,7 +304,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     EndDraft(context, /*is_lost=*/!result.record);
     if (result.record) return Progress(context);
   } else if (result.is_draft) {
-    draft_ = Draft::kHeld;
+    if (std::exchange(draft_, Draft::kHeld) != Draft::kHeld) {
+      commands_since_ = context.drafts.NoteMade(coordination_.op, commands_since_);
+    }
     if (!batch_) of_draft_ = {result.patch, result.remembered_since};
   } else {
     EndDraft(context, /*is_lost=*/false);
@@ -449,17 +456,36 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
       .overwrites = rounds_.in_first(),
       .epoch = placement().epoch};
   notes_.AttachTo(&request);
-  // One is enough, because the reply of any other receiver shows the arrival too, only later.
-  if (draft_ == Draft::kHeld && op != 0 && !peers.empty() && !std::exchange(has_confirmer_, true)) {
-    const auto is_late = [&](PeerIndex peer) { return context.peers.IsAskedLast(peer); };
-    request.confirmer = context.peers.IdOf(std::ranges::min(peers, {}, is_late));
-  }
-  if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
+  const auto send = [&](wire::WriteRequest&& message) {
+    if (draft_ == Draft::kHeld) return SendDraft(context, peers, std::move(message));
+    context.SendAll(peers, std::move(message));
+  };
+  if (!batch_ || peers.empty()) return send(std::move(request));
   const bool patches =
       hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
   for (wire::WriteRequest& each : batch_->MessagesTo(peers, request, patches)) {
-    context.SendAll(peers, std::move(each));
+    send(std::move(each));
   }
+}
+
+void PutOp::SendDraft(OpContext& context, std::span<const PeerIndex> peers,
+                      wire::WriteRequest request) {
+  InlineVector<PeerIndex, Placement::kPlacesMax> receivers;
+  for (const PeerIndex peer : peers) {
+    if (context.peers.UpAt(peer) > commands_since_) {
+      sends_after_draft_.emplace_back(peer, request);
+    } else {
+      receivers.push_back(peer);
+    }
+  }
+  if (receivers.empty()) return;
+  // One confirmer is enough, because the reply of any other receiver shows the arrival too, only
+  // later. A fallback node is always one, which tells it that its hint is a draft.
+  if (!request.hint_for.IsNone() || (request.op != 0 && !std::exchange(has_confirmer_, true))) {
+    const auto is_late = [&](PeerIndex peer) { return context.peers.IsAskedLast(peer); };
+    request.confirmer = context.peers.IdOf(std::ranges::min(receivers, {}, is_late));
+  }
+  context.SendAll(receivers, std::move(request));
 }
 
 void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
@@ -632,7 +658,12 @@ bool PutOp::MayReachQuorum() const {
 bool PutOp::OnTick(OpContext& context) {
   if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
   if (second_zone_.is_awaited() && Progress(context)) return true;
-  const bool over = context.IsLate(coordination_);
+  if (!replicated_ && needed() == 1 && outcome_ == Outcome::kOpen) {
+    context.drafts.Hurry(coordination_.key, context.now.monotonic, coordination_.origin.since,
+                         coordination_.deadline);
+  }
+  const bool over = context.IsLate(coordination_) ||
+                    (draft_ == Draft::kHeld && context.drafts.IsHurried(coordination_.op));
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
   if (!over && !tired) return rounds_.guesses() && Progress(context);

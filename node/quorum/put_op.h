@@ -22,6 +22,8 @@
 // stores its record, and its own hints, only once another node has received it. A command that no
 // other node has seen is therefore on no disk, and can run again after a crash. One receiver
 // confirms the arrival at once, so that this node's sync does not wait for another node's.
+// Until then the draft uses no connection that is newer than its commands, because the node at the
+// other end may have denied them in the meantime (node/features/leaders/outcome_op.h).
 //
 // In a cluster with zones, the quorum must span two of them if it can (node/quorum/second_zone.h).
 //
@@ -48,6 +50,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "node/hinted_handoff/fallbacks.h"
 #include "node/operation.h"
@@ -88,6 +91,7 @@ class PutOp {
     bool uses_reserve = false;
     std::string receipts;  // of the commands whose result it is (node/features/leaders/receipts.h)
     bool grows = false;
+    MonotonicTime since = MonotonicTime::max();  // when the first of those commands arrived
   };
   // An encoded record, to be joined with what every owner holds.
   struct Restore {
@@ -192,6 +196,8 @@ class PutOp {
   void Replicate(OpContext& context, std::string_view patch = {});
   void Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
            uint64_t op, NodeId hint_for = {});
+  // As OpContext::SendAll, for a draft that is held.
+  void SendDraft(OpContext& context, std::span<const PeerIndex> peers, wire::WriteRequest request);
   // Has the record stored with a hint for the replica at this place. `count`: the answer is
   // awaited, to count towards w, and to ask the next node if this one has no room.
   void WriteHint(OpContext& context, size_t place, bool count);
@@ -258,6 +264,8 @@ class PutOp {
   Draft draft_ = Draft::kNone;
   storage::JoinVerb::OfDraft of_draft_;  // of `record_`
   bool has_confirmer_ = false;
+  MonotonicTime commands_since_;  // when the first command arrived whose effect the record has
+  std::vector<std::pair<PeerIndex, wire::WriteRequest>> sends_after_draft_;
   PlaceMask hints_after_draft_ = 0;  // that this node keeps once it stores the draft
   std::string own_failure_;          // why this node's own store has not done it, in brackets
   MonotonicTime begun_at_;           // here

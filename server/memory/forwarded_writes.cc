@@ -51,6 +51,8 @@ bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicT
 
 Admission::Envelope ForwardedWrites::Begin(Admission::Request write, MonotonicTime now) {
   if (!write.envelope->message.patient) write.request.deadline -= now - write.limit.since;
+  // A command that may be resent must not pass for newer than a connection (node/quorum/put_op.h).
+  if (write.envelope->message.command) write.request.age = now - write.limit.since;
   running_.emplace(node::Requester{write.envelope->from, write.envelope->message.op},
                    Running{admission_.Began(write), now + write.request.deadline});
   return Unwrap(std::move(write));

@@ -117,13 +117,15 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
     batch->Add(std::move(change.key), *std::move(verb));
   }
   std::string receipts;
-  for (const auto& [command, reply] : replies) {
-    if (!coordination.one_order) AppendReceipt(&receipts, command, reply);
+  MonotonicTime since = MonotonicTime::max();
+  for (const CommandReply& each : replies) {
+    if (!coordination.one_order) AppendReceipt(&receipts, each.command, each.reply);
+    since = std::min(since, each.since);
   }
   coordination.op = operations.NextId();
   operations.BeginWrite(context, std::move(coordination),
                         PutOp::Batch{std::move(batch), (node_.no_room || lacks_room) && !grows,
-                                     std::move(receipts), grows});
+                                     std::move(receipts), grows, since});
 }
 
 void KeyWriter::Vote(OpContext& context, Coordination coordination, ParsedCommand words,

@@ -30,6 +30,7 @@ struct RecordChange {
 struct CommandReply {
   wire::CommandId command;
   std::optional<std::string_view> reply;
+  MonotonicTime since = {};  // when it arrived at this node
 };
 
 class KeyWriter {

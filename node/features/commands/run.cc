@@ -51,7 +51,7 @@ std::vector<CommandReply> Run::RepliesToRecord() const {
   for (const Request& request : requests) {
     const wire::CommandId& command = request.edit.coordination.origin.command;
     if (!command || !request.reply || request.reply->error) continue;
-    replies.push_back({command, std::nullopt});
+    replies.push_back({command, std::nullopt, request.edit.coordination.origin.since});
     if (is_whole) replies.back().reply = request.reply->result;
   }
   return replies;

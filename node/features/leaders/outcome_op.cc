@@ -48,10 +48,9 @@ bool OutcomeOp::Begin(OpContext& context, const Placement& placement, const Quor
   request_.copies = is_simple ? quorum.w : static_cast<uint8_t>(survivors);
   stored_min_ = std::max<size_t>(request_.copies, 2) - 1;
   reply_ = {.needed = quorum.w, .answered = quorum.w, .primaries = quorum.w};
-  // The leader may have left the batch with a fallback node.
+  // The leader may have left the batch with any fallback node.
   for (const PeerIndex peer : placement.stand_ins) {
-    const bool may_hold = quorum.sloppy && peer != lost_.leader;
-    if (may_hold && witnesses_.size() < 2 * survivors) witnesses_.push_back({peer});
+    if (quorum.sloppy && peer != lost_.leader) witnesses_.push_back({peer});
   }
   for (Witness& witness : witnesses_) {
     if (context.peers.Reachable(witness.peer)) Ask(context, &witness);
@@ -136,7 +135,9 @@ bool ServedOutcome::Begin(OpContext& context) {
 }
 
 bool ServedOutcome::Revoke(OpContext& context, PeerIndex leader) {
-  complete_for_ = context.receipts.CompleteFor(context.now.monotonic, *context.peers.UpAt(leader));
+  complete_for_ = context.receipts.CompleteFor(
+      context.now.monotonic,
+      std::max(*context.peers.UpAt(leader), context.receipts.LastGap(request_.leader)));
   if (context.is_upgraded()) return Reply(context, Finding::kRevoked);
   revoked_at_ = context.now.monotonic;
   context.receipts.Revoke(request_.leader, request_.life);

@@ -1,5 +1,6 @@
 // Finds out what has become of a command in an eventually consistent bucket after its leader has
-// failed, by asking the key's other replicas for its receipt (node/features/leaders/receipts.h).
+// failed, by asking the key's other replicas and its fallback nodes for its receipt
+// (node/features/leaders/receipts.h).
 //
 //   enough of them have stored the batch, and it is durable on W nodes ──▶ its reply is the answer
 //   none has seen it, and the leader has closed its connection to all  ──▶ it is sent again
@@ -13,9 +14,9 @@
 // A receipt counts only if the batch arrived before any node reported the leader as lost. A later
 // batch may have been missed by the successor, which could have popped the same job.
 //
-// A connection that is closed delivers nothing more. A leader that hangs, or whose machine has lost
-// power, closes nothing and could still send its batch, so a command without a receipt then has an
-// unknown outcome.
+// A connection that is closed delivers nothing more, and a leader that is still alive does not send
+// the batch over a new one. A leader that hangs, or whose machine has lost power, closes nothing
+// and could still send its batch, so a command without a receipt then has an unknown outcome.
 //
 // With w_regions, a recorded reply waits until the lag shows that the write has arrived.
 #pragma once

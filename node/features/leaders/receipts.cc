@@ -86,6 +86,11 @@ std::optional<Receipts::Found> Receipts::Find(RequestId command) {
   return found;
 }
 
+MonotonicTime Receipts::LastGap(NodeId leader) const {
+  const auto found = gap_at_.find(leader);
+  return found == gap_at_.end() ? MonotonicTime::min() : found->second;
+}
+
 uint64_t Receipts::RevokedLife(NodeId leader) const {
   const auto found = revoked_.find(leader);
   return found == revoked_.end() ? 0 : found->second;

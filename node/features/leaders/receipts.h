@@ -60,6 +60,10 @@ class Receipts {
     return now - std::max(connected_at, forgotten_at_);
   }
 
+  // This node may get the effect of a command from the leader without its receipt.
+  void NoteGap(MonotonicTime now, NodeId leader) { gap_at_[leader] = now; }
+  MonotonicTime LastGap(NodeId leader) const;
+
   void Revoke(NodeId leader, uint64_t life) { revoked_[leader] = life; }
   // 0: none.
   uint64_t RevokedLife(NodeId leader) const;
@@ -87,6 +91,7 @@ class Receipts {
   // Of the batches below `indexed_`. Only Find adds to it, so it costs nothing without a failure.
   std::multimap<RequestId, uint64_t> index_;
   uint64_t indexed_ = 0;
+  std::map<NodeId, MonotonicTime> gap_at_;
   std::map<NodeId, uint64_t> revoked_;
 };
 

@@ -22,8 +22,8 @@
 //   - Eventually consistent buckets with w = 1 or durability = "memory" resend nothing.
 //   - Without a replicated log, a reply above 256 KiB, or above 16 KiB in a linearizable bucket, is
 //     not recorded. If its command took effect, the outcome is unknown.
-//   - Without a replicated log, messages that a script publishes are lost if its leader dies before
-//     it has answered.
+//   - Without a replicated log, messages that a script publishes are lost if its leader dies or
+//     is cut off before it has answered.
 #pragma once
 
 #include "node/features/leaders/recent_moves.h"

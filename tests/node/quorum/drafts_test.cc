@@ -7,6 +7,7 @@
 
 #include "base/text/words.h"
 #include "model/types/reply.h"
+#include "node/features/commands/programs/program.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -158,6 +159,58 @@ TEST_F(DraftsTest, TheDeadlineFreesTheKey) {
   put.quorum.w = 1;
   bench_.Submit(std::move(put));
   EXPECT_EQ(Stored().siblings().size(), 1U);
+}
+
+TEST_F(DraftsTest, ANewConnectionGetsTheDraftOnlyAfterAnOlderOneHasConfirmedIt) {
+  bench_.Advance(std::chrono::milliseconds(10));
+  bench_.PeerDown(third_);
+  bench_.PeerUp(third_);
+  wire::ForwardRequest forward{.op = 1, .request = Increment(), .command = {.id = {7, 1}}};
+  forward.request.age = std::chrono::milliseconds(5);  // it has waited for admission
+  bench_.node().Receive(bench_.now(), second_, std::move(forward));
+  // This one is not older than the connection, but is made of the forwarded command.
+  bench_.node().Submit(bench_.now(), /*ticket=*/100, Increment());
+  AnswerReads();
+  const std::vector<wire::WriteRequest> writes = Writes();
+  ASSERT_EQ(writes.size(), 2U);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(third_));
+  for (const wire::WriteRequest& write : writes) Arrive(write);
+  EXPECT_EQ(bench_.Sent<wire::WriteRequest>(third_).size(), 2U);
+}
+
+TEST_F(DraftsTest, AFallbackNodeThatHasADraftDeniesNoEarlierCommandOfItsLeader) {
+  bench_.Advance(std::chrono::milliseconds(500));
+  bench_.Receive(second_, wire::WriteRequest{.op = 7,
+                                             .key = RecordKeyOf(key_),
+                                             .record = storage::EncodeRecord(RecordOf(1, 1, "v")),
+                                             .budget = std::chrono::seconds(1),
+                                             .hint_for = third_,
+                                             .confirmer = Bench::Self()});
+  bench_.Advance(std::chrono::milliseconds(10));
+  bench_.node().PeerDown(bench_.now(), second_, /*closed=*/true);
+  bench_.Receive(
+      third_, wire::OutcomeRequest{
+                  .op = 8, .command = {7, 1}, .leader = second_, .life = 1, .epoch = UINT32_MAX});
+  bench_.Sync();
+  const wire::OutcomeReply reply = bench_.Sent<wire::OutcomeReply>(third_).at(0);
+  EXPECT_EQ(reply.finding, wire::OutcomeReply::Finding::kRevoked);
+  EXPECT_EQ(reply.complete_for, std::chrono::milliseconds(10));
+}
+
+TEST_F(DraftsTest, AScriptWhoseDraftIsLostPublishesNothing) {
+  bench_.node().SetProgramRunner([&](const ProgramInput& input) {
+    input.keys->Run(key_, PackWords(std::vector<std::string_view>{"INCRBY", "1"}));
+    return ProgramOutput{.reply = "counted", .published = {{.message = "news"}}};
+  });
+  wire::ForwardRequest forward{.op = 1, .request = Increment(), .command = {.id = {7, 1}}};
+  forward.request.action =
+      wire::EditAction{PackWords(std::vector<std::string_view>{kProgramCommand, "count", key_})};
+  bench_.Receive(second_, forward);
+  AnswerReads();
+  ASSERT_EQ(Writes().size(), 1U);
+  bench_.PeerDown(second_);
+  bench_.PeerDown(third_);
+  EXPECT_TRUE(bench_.published().empty());
 }
 
 TEST_F(DraftsTest, OnlyTheConfirmerRepliesBeforeItsSync) {

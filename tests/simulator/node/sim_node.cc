@@ -480,7 +480,7 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   const auto* const news = std::get_if<wire::LayoutNews>(&message);
   const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
-  arrival_checker_.NoteReceived(message);
+  arrival_checker_.NoteReceived(ProcessNow().monotonic, message);
   if (cluster::IsOfCluster(message)) {
     if (!cluster::IsGossip(message) && node_->Distrusts(from)) return;
     cluster_->Receive(MachineNow(), from, std::move(message));
@@ -514,6 +514,7 @@ void SimNode::PeerUp(NodeId peer) {
   }
   cluster_->PeerUp(MachineNow(), peer);
   Now now = ProcessNow();
+  arrival_checker_.NoteConnected(now.monotonic, peer);
   // Not at the start, because a leader notice cannot carry a negative clock.
   if (setting_.bug == PlantedBug::kReconnectionTrusted && world_->now > VirtualTime(seconds(4))) {
     now.monotonic -= seconds(2);
@@ -655,7 +656,7 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
         notice->clock = {};
       }
       ReportViolation(HintChecker::CheckSend(message));
-      ReportViolation(arrival_checker_.CheckSend(message));
+      ReportViolation(arrival_checker_.CheckSend(to, message));
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));

@@ -15,6 +15,7 @@
 //           | "fails with" BUG..            planted bugs (planted_bug.h) that break this one
 //   step    = ["begin"] (request | redis) | "await" NAME | "retry" NAME "at" NODE
 //           | "partition" NODE.. "|" NODE.. ["|" NODE..].. | "cut" NODE.. "->" NODE.. | "heal"
+//           | "reset" NODE "from" NODE..    its connections to them close, and all keep running
 //           | "kill" NODE.. | "power-loss" NODE.. ["keeping-tail"] | "stop" NODE..
 //           | "wipe" NODE ["as-stranger"] | "start" NODE.. | "pause" NODE "for" TIME
 //           | "clock" NODE ("+"TIME | "-"TIME | "right") | "leap" TIME
@@ -175,6 +176,10 @@ struct PartitionStep {
   std::vector<std::vector<std::string>> groups;
 };
 struct HealStep {};
+struct ResetStep {
+  std::string node;
+  std::vector<std::string> peers;
+};
 struct MachineStep {
   enum class What : uint8_t {
     kKill,
@@ -245,8 +250,8 @@ struct CheckStep {
 
 using Action =
     std::variant<RequestStep, RedisStep, AwaitStep, RetryStep, CutStep, PartitionStep, HealStep,
-                 MachineStep, PauseStep, ClockStep, LeapStep, FailStep, ForgetStep, RotStep,
-                 CopyStep, OrderStep, LogRemovalStep, WaitStep, CheckStep>;
+                 ResetStep, MachineStep, PauseStep, ClockStep, LeapStep, FailStep, ForgetStep,
+                 RotStep, CopyStep, OrderStep, LogRemovalStep, WaitStep, CheckStep>;
 
 struct Step {
   uint32_t line = 0;

@@ -438,6 +438,12 @@ void ScenarioRun::Do(const HealStep&) {
   cuts_.clear();
 }
 
+void ScenarioRun::Do(const ResetStep& step) {
+  for (const std::string& peer : step.peers) {
+    network_->Reset(IndexOfName(step.node), IndexOfName(peer));
+  }
+}
+
 void ScenarioRun::Do(const MachineStep& step) {
   using What = MachineStep::What;
   for (const std::string& name : step.nodes) {

@@ -70,6 +70,12 @@ Action ScenarioParser::ParseAction(Words& words) {
   if (verb == "partition") return ParsePartition(words);
   if (verb == "cut") return ParseCut(words);
   if (verb == "heal") return HealStep{};
+  if (verb == "reset") {
+    ResetStep reset{.node = TakeNode(words), .peers = {}};
+    words.Need("from");
+    while (!words.AtEnd()) reset.peers.push_back(TakeNode(words));
+    return reset;
+  }
   if (verb == "pause") {
     PauseStep pause{.node = TakeNode(words)};
     words.Need("for");

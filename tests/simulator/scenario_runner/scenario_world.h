@@ -74,6 +74,7 @@ class ScenarioRun final : public Machines {
   void Do(const CutStep& step);
   void Do(const PartitionStep& step);
   void Do(const HealStep&);
+  void Do(const ResetStep& step);
   void Do(const MachineStep& step);
   void Do(const PauseStep& step);
   void Do(const ClockStep& step);

@@ -68,6 +68,12 @@ bool QuorumCommit::Finish(OpContext&, Run& run, const wire::ClientReply& written
   if (written.error && (written.error->code != Code::kUnknownOutcome || run.outcome.sweeps)) {
     Discard(run);
   }
+  // If no node has the write, a forwarded script may run and publish again at another leader.
+  if (written.error && written.answered == 0) {
+    for (Run::Request& request : run.requests) {
+      if (request.edit.coordination.origin.command) request.output.published.clear();
+    }
+  }
   return true;
 }
 
