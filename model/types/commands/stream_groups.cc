@@ -183,12 +183,21 @@ size_t MostOf(int64_t count) {
 // same id share a pending entry, so here and in claims all of them are shown.
 void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after, size_t most) {
   const std::string_view consumer = call.words[3];
-  AskForPending(call, {.first = NextOf(after).value_or(after), .count = most}, consumer);
   std::vector<std::pair<const StreamId, Pending>*> shown;
+  size_t skipped = 0;
   for (auto entry = group->pending.upper_bound(after);
        entry != group->pending.end() && shown.size() < most; ++entry) {
-    if (entry->second.consumer == consumer) shown.push_back(&*entry);
+    const auto& [id, pending] = *entry;
+    if (pending.consumer != consumer) continue;
+    // A consumer acknowledges what is shown as deleted.
+    if (stream->Range({id, id}).empty() && stream->MayArrive(id, pending)) {
+      ++skipped;
+    } else {
+      shown.push_back(&*entry);
+    }
   }
+  AskForPending(call, {.first = NextOf(after).value_or(after), .count = most + 2 * skipped},
+                consumer);
   size_t replies = 0;
   for (auto* const entry : shown) {
     replies += std::max<size_t>(stream->Range({entry->first, entry->first}).size(), 1);
@@ -263,7 +272,8 @@ bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool a
     stream->Save(call.words[2], entry.id,
                  {.consumer = std::string(call.words[3]),
                   .delivered_ms = StreamNowMs(call),
-                  .deliveries = 1});
+                  .deliveries = 1,
+                  .writer = OriginOfEntry(entry.element->name).writer});
   }
   stream->NoteDeliveries(entries, group);
   stream->Save(call.words[2], *group);
@@ -463,9 +473,9 @@ void ShowClaimed(const Call& call, const Stream& stream, const std::vector<Strea
   }
 }
 
-// For a pending entry whose entry is missing. In a large stream the two are in different records,
-// so the entry may only be on its way here, and dropping the pending entry would lose a job.
-bool MayBeDeleted(const Stream& stream, StreamId id) {
+// For a pending entry whose entry is missing. Dropping it would lose a job if that is only late.
+bool MayBeDeleted(const Stream& stream, StreamId id, const Pending& pending) {
+  if (pending.writer != 0) return !stream.MayArrive(id, pending);
   return id <= stream.deleted_max() || stream.size() == 0 || id < stream.IdOf(kFirstEntry);
 }
 
@@ -490,14 +500,18 @@ void RunXClaim(const Call& call) {
     AskForPending(call, {id, id});
     auto pending = group->pending.find(id);
     const bool is_pending = pending != group->pending.end();
-    if (stream.Range({id, id}).empty()) {
-      if (!is_pending || !MayBeDeleted(stream, id)) continue;
+    const auto entries = stream.Range({id, id});
+    if (entries.empty()) {
+      if (!is_pending || !MayBeDeleted(stream, id, pending->second)) continue;
       stream.Remove(pending->second.element);
       group->pending.erase(pending);
       continue;
     }
     if (!is_pending && !claiming.forces) continue;
-    if (!is_pending) pending = group->pending.emplace(id, Pending()).first;
+    if (!is_pending) {
+      pending = group->pending.emplace(id, Pending()).first;
+      pending->second.writer = OriginOfEntry(entries.front().element->name).writer;
+    }
     if (Claim(call, &stream, &pending->second, id, claiming)) claimed.push_back(id);
   }
   if (claiming.last > group->last) {
@@ -552,7 +566,7 @@ void RunXAutoClaim(const Call& call) {
     const StreamId id = pending->first;
     if (stream.Range({id, id}).empty()) {
       --count;
-      if (!MayBeDeleted(stream, id)) {
+      if (!MayBeDeleted(stream, id, pending->second)) {
         ++pending;
         continue;
       }

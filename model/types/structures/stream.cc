@@ -232,6 +232,8 @@ void Stream::Read(const Element* element) {
       pending.consumer = value.Bytes();
       pending.delivered_ms = StoredTime(value.U64());
       pending.deliveries = value.U64();
+      // Without a tenure, trims do not keep the writers up to date.
+      if (!value.AtEnd() && tenure() != 0) pending.writer = value.U64();
       break;
     }
     default:
@@ -355,6 +357,14 @@ void Stream::NoteDeliveries(std::span<const Entry> entries, Group* group) const 
   });
 }
 
+bool Stream::MayArrive(StreamId id, const Pending& pending) const {
+  if (pending.writer == 0 || id <= writers_.trimmed_until) return false;
+  if (ChunkLevels(key_.record().context()) == 0) return false;
+  const auto writer = writers_.by_id.find(pending.writer);
+  return writer == writers_.by_id.end() || writer->second.last < id ||
+         DifferenceOf(pending.writer) != 0;
+}
+
 // --- Changes
 
 void Stream::SaveInfo() {
@@ -401,7 +411,7 @@ size_t Stream::Trim(const StreamRange& range) {
   key_.trim().range = range;
   const size_t unseen = key_.trim().unseen;
   const auto seen = Range(range);
-  return unseen + RemoveEntries(seen.first(std::min(seen.size(), range.count - unseen)));
+  return unseen + RemoveEntries(range, seen.first(std::min(seen.size(), range.count - unseen)));
 }
 
 // It needs every id, so unlike Trim it lets no chunk go unread.
@@ -410,7 +420,7 @@ size_t Stream::TrimWithReferences(const StreamRange& range) {
   std::vector<StreamId> ids;
   for (const Entry& entry : gone) ids.push_back(entry.id);
   RemoveReferences(ids);
-  return RemoveEntries(gone);
+  return RemoveEntries(range, gone);
 }
 
 void Stream::RemoveEntry(const Entry& entry) {
@@ -421,15 +431,29 @@ void Stream::RemoveEntry(const Entry& entry) {
   key_.Remove(entry.element);
 }
 
-void Stream::ForgetWriters(StreamId removed) {
-  std::erase_if(writers_.by_id, [&](const auto& each) {
-    const auto& [id, writer] = each;
-    return writer.tenure != tenure() && writer.last <= removed && at_hand_.Of(id).entries == 0;
+bool Stream::HasPendingWithin(StreamId first, StreamId last) const {
+  return std::ranges::any_of(groups_, [&](const auto& named) {
+    AskFor({named.first, {.first = first, .last = last, .count = 1}});
+    const auto pending = named.second.pending.lower_bound(first);
+    return pending != named.second.pending.end() && pending->first <= last;
   });
 }
 
-size_t Stream::RemoveEntries(std::span<const Entry> gone) {
+void Stream::ForgetWriters(StreamId removed) {
+  std::erase_if(writers_.by_id, [&](const auto& each) {
+    const auto& [id, writer] = each;
+    if (writer.tenure == tenure() || writer.last > removed || at_hand_.Of(id).entries > 0) {
+      return false;
+    }
+    return writer.last <= writers_.trimmed_until || !HasPendingWithin(writer.first, writer.last);
+  });
+}
+
+size_t Stream::RemoveEntries(const StreamRange& range, std::span<const Entry> gone) {
   if (gone.empty()) return 0;
+  if (range.first.IsZero() && tenure() != 0) {
+    writers_.trimmed_until = std::max(writers_.trimmed_until, gone.back().id);
+  }
   for (const Entry& entry : gone) RemoveEntry(entry);
   ForgetWriters(gone.back().id);
   const auto begin = entries_.begin() + (gone.data() - entries_.data());
@@ -528,6 +552,7 @@ void Stream::Save(std::string_view group, StreamId id, const Pending& pending) {
   AppendBytes(&value, pending.consumer);
   AppendU64(&value, static_cast<uint64_t>(pending.delivered_ms));
   AppendU64(&value, pending.deliveries);
+  if (pending.writer != 0) AppendU64(&value, pending.writer);
   key_.Set(Type::kStream, NameOfPending(group, id), std::move(value));
 }
 

@@ -7,7 +7,8 @@
 //   'g' group                      id that was delivered last, how many were read by then,
 //                                  [position]
 //   'c' group consumer             when it asked last, and when it was given something last
-//   'p' group id                   an entry that a consumer has and has not acknowledged
+//   'p' group id                   an entry that a consumer has and has not acknowledged, [the
+//                                  entry's writer]
 //
 // Ids are 16 bytes whose order is theirs, names of groups have their length before them. The salt
 // keeps entries apart that two sides of a partition have given one id: both stay. Of what both
@@ -63,6 +64,7 @@ class Stream {
     std::string consumer;
     int64_t delivered_ms = 0;
     uint64_t deliveries = 0;
+    uint64_t writer = 0;  // of its entry; 0: that has no origin
     const Element* element = nullptr;
   };
   struct Consumer {
@@ -123,6 +125,10 @@ class Stream {
   // Requires the first of the group's undelivered entries, ascending. The caller saves the group.
   void NoteDeliveries(std::span<const Entry> entries, Group* group) const;
 
+  // For a pending entry whose entry is missing: whether that may only be on its way here, as it can
+  // in a large stream, where the two lie in different records. False if it has no origin.
+  bool MayArrive(StreamId id, const Pending& pending) const;
+
   // Requires an id greater than last().
   void Add(StreamId id, std::span<const std::string_view> fields, Random* random);
   // Of each id that is there. Notes it, if it was a client who wanted just this one gone.
@@ -167,10 +173,12 @@ class Stream {
   // Appends the origin to the name of a new entry.
   void AddOrigin(StreamId id, Random* random, std::string* name);
   void RemoveEntry(const Entry& entry);
-  // Forgets the other writers that have no entries left up to this one, which was removed.
+  bool HasPendingWithin(StreamId first, StreamId last) const;
+  // Forgets the other writers that have no entries left up to this one, which was removed, unless
+  // MayArrive needs them.
   void ForgetWriters(StreamId removed);
-  // Requires a part of what Range has returned. Returns its size.
-  size_t RemoveEntries(std::span<const Entry> gone);
+  // Requires the start of what Range has returned for `range`. Returns its size.
+  size_t RemoveEntries(const StreamRange& range, std::span<const Entry> gone);
   void SaveInfo();
 
   Elements& key_;

@@ -17,6 +17,7 @@ void StreamWriters::Join(const StreamWriters& other) {
     return std::tie(writer.last, writer.digest, writer.first, writer.tenure);
   };
   reused_until = std::max(reused_until, other.reused_until);
+  trimmed_until = std::max(trimmed_until, other.trimmed_until);
   for (const auto& [id, theirs] : other.by_id) {
     StreamWriter& ours = by_id.try_emplace(id, theirs).first->second;
     if (rank(ours) < rank(theirs)) ours = theirs;
@@ -24,7 +25,7 @@ void StreamWriters::Join(const StreamWriters& other) {
 }
 
 void StreamWriters::AppendTo(std::string* out) const {
-  if (by_id.empty() && reused_until.IsZero()) return;
+  if (by_id.empty() && reused_until.IsZero() && trimmed_until.IsZero()) return;
   AppendShortId(out, reused_until);
   for (const auto& [id, writer] : by_id) {
     AppendU64(out, id);
@@ -33,12 +34,14 @@ void StreamWriters::AppendTo(std::string* out) const {
     AppendShortId(out, writer.last);
     AppendU64(out, writer.digest);
   }
+  if (!trimmed_until.IsZero()) AppendShortId(out, trimmed_until);
 }
 
 StreamWriters StreamWriters::Decode(std::string_view encoded) {
   ByteReader reader(encoded);
   StreamWriters writers{.by_id = {}, .reused_until = ReadShortId(&reader)};
-  while (reader.ok() && !reader.AtEnd()) {
+  constexpr size_t kShortIdBytesMax = 20;  // and any writer takes more
+  while (reader.ok() && reader.rest().size() > kShortIdBytesMax) {
     const uint64_t id = reader.U64();
     const StreamWriter writer{.tenure = reader.U64(),
                               .first = ReadShortId(&reader),
@@ -46,6 +49,8 @@ StreamWriters StreamWriters::Decode(std::string_view encoded) {
                               .digest = reader.U64()};
     if (reader.ok() && id != 0) writers.by_id.emplace(id, writer);
   }
+  const StreamId trimmed_until = ReadShortId(&reader);
+  if (reader.ok()) writers.trimmed_until = trimmed_until;
   return writers;
 }
 

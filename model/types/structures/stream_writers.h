@@ -7,7 +7,7 @@
 // removed. If the entries at hand have another digest, a chunk may still be on its way.
 //
 //   origin  = writer(u64) previous-id
-//   writers = reused-until-id writer*
+//   writers = reused-until-id writer* [trimmed-until-id]
 //   writer  = id(u64) tenure(u64) first-id last-id digest(u64)
 //   any id  = ms(varint) sequence(varint)
 #pragma once
@@ -33,6 +33,8 @@ struct StreamWriters {
   // XSETID has lowered the last id from here. Entries up to it get no origin, because Redis does
   // not deliver them to a group that has passed their ids.
   StreamId reused_until;
+  // The greatest id that a trim has removed. It would have removed any earlier entry too.
+  StreamId trimmed_until = {};
 
   // An unknown writer may have added any entry.
   StreamWriter Of(uint64_t writer) const;

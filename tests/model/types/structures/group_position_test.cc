@@ -219,6 +219,68 @@ TEST_F(GroupPositionTest, FindsEntriesBeyondAnOutdatedStateOfTheirWriter) {
   EXPECT_THAT(TakeJobs(&d), ElementsAre("6", "7", "8", "9"));
 }
 
+// One side has delivered the jobs 1 to 20, and the other has deleted a later entry of its own.
+class LatePendingTest : public GroupPositionTest {
+ protected:
+  LatePendingTest() {
+    for (uint64_t id = 1; id <= 20; ++id) AddJob(&a_, id);
+    a_.Run({"XREADGROUP", "s", "g", "ann", ">", "0", "ACK"});
+    for (uint64_t id = 31; id <= 40; ++id) AddJob(&b_, id);
+    b_.Run({"XDEL", "s", "31"});
+  }
+
+  void BringPendingChunks() {
+    for (const auto& [chunk, record] : a_.rows) {
+      if (IsOfPending(chunk)) b_.rows[chunk].Join(record);
+    }
+    b_.ForgetBook();
+  }
+  std::string ClaimAll() { return b_.Run({"XAUTOCLAIM", "s", "g", "bob", "0", "0"}); }
+  int64_t CountPending() {
+    const std::string summary = b_.Run({"XPENDING", "s", "g"});
+    ReplyReader reader(summary);
+    reader.Next();
+    return reader.Next().value_or(ReplyValue()).number;
+  }
+};
+
+TEST_F(LatePendingTest, SurvivesClaimsUntilItsEntryArrives) {
+  BringPendingChunks();
+  for (const bool has_own_record : {false, true}) {
+    if (has_own_record) b_.rows[""].Join(a_.rows[""]);
+    const int64_t pending = CountPending();
+    b_.Run({"XCLAIM", "s", "g", "bob", "0", "15"});
+    ClaimAll();
+    EXPECT_EQ(CountPending(), pending) << has_own_record;
+  }
+  Heal();
+  EXPECT_EQ(JobsIn(ClaimAll()).size(), 20U);
+}
+
+TEST_F(LatePendingTest, IsNotShownAsDeletedInTheHistory) {
+  BringPendingChunks();
+  const std::string history = b_.Run({"XREADGROUP", "s", "g", "ann", "0", "0", "ACK"});
+  EXPECT_EQ(ReplyReader(history).Next().value_or(ReplyValue()).number, 0);
+}
+
+TEST_F(LatePendingTest, GoesWithAClaimOnceItsEntryIsDeleted) {
+  Heal();
+  for (uint64_t id = 1; id <= 20; ++id) b_.Run({"XDEL", "s", std::to_string(id)});
+  EXPECT_THAT(JobsIn(ClaimAll()), IsEmpty());
+  EXPECT_EQ(CountPending(), 0);
+}
+
+TEST_F(LatePendingTest, GoesWithAClaimAfterBothSidesHaveTrimmed) {
+  Heal();
+  a_.Run({"XTRIM", "s", "MINID", "6"});
+  b_.Run({"XDEL", "s", "20"});
+  b_.Run({"XTRIM", "s", "MINID", "4"});
+  Heal();
+  b_.Run({"XACK", "s", "g", "20"});
+  EXPECT_EQ(JobsIn(ClaimAll()).size(), 14U);
+  EXPECT_EQ(CountPending(), 14);
+}
+
 TEST(GroupPosition, ContinuesAGroupThatHasOnlyALastId) {
   ChunkedReplica a(1);
   for (uint64_t id = 1; id <= 10; ++id) AddJob(&a, id);
@@ -255,6 +317,8 @@ TEST(GroupPosition, ChangesNoReplyWhileReplicasAgree) {
       const std::vector<Words> others = {{"XGROUP|CREATE", "s", "g", id},
                                          {"XGROUP|SETID", "s", "g", id},
                                          {"XCLAIM", "s", "g", "bob", "0", id, "LASTID", id},
+                                         {"XAUTOCLAIM", "s", "g", "bob", "0", "0", "COUNT", "5"},
+                                         {"XREADGROUP", "s", "g", "ann", "0", "9", "ACK"},
                                          {"XTRIM", "s", "MAXLEN", "0"},
                                          {"XTRIM", "s", "MAXLEN", "5", "ACKED"},
                                          {"XSETID", "s", id},
