@@ -1,9 +1,13 @@
-// Clients increment each field of a large hash through two nodes, count the fields, and remove
-// those in which they see both increments. No such field may return, whichever leaders have counted
-// it meanwhile. Other clients delete large sets of which they see all members. In the end each of
-// those is whole or gone, also if the delete's outcome is unknown.
+// Clients increment the fields of a hash through two nodes in opposite orders, so that the sides of
+// a partition put them into different records. Later one client counts the fields, while another
+// removes those in which it sees both increments. No such field may return.
+//
+// Other clients delete large sets of which they see all members. In the end each of those is whole
+// or gone, also if the delete's outcome is unknown.
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -24,24 +28,27 @@ class RemovalJudge final : public RedisJudge {
 
   void Step() override {
     if (random_.Chance(1, 8)) return FillAndDelete(fmt::format("doomed{}", ++names_));
-    if (random_.Chance(1, 4)) return context_.Ask({{"HLEN", "tallies"}}, [](const auto&) {});
-    // Old fields, because one partition may have ended and another begun since they were added.
-    if (added_.size() < kAddedMin) return Add(fmt::format("f{}", ++names_));
-    const std::string field = std::move(added_.front());
+    // Old hashes, because one partition may have ended and another begun since they were filled.
+    if (added_.size() < kAddedMin) return Add(fmt::format("tallies{}", ++names_));
+    const std::string key = std::move(added_.front());
     added_.pop_front();
-    context_.Ask({{"EVAL", kRemoveIfBothShow, "1", "tallies", field}},
-                 [this, field](const RedisClients::Replies& replies) {
-                   if (IsOne(replies[0])) removed_.insert(field);
+    context_.Ask({{"HLEN", key}}, [](const auto&) {});
+    context_.Ask({{"EVAL", kRemoveIfBothShow, "1", key}},
+                 [this, key](const RedisClients::Replies& replies) {
+                   if (replies[0].done()) removed_[key] = replies[0].value.Texts();
                  });
   }
 
   void ReadBack() override {
-    context_.ReadBack({"HKEYS", "tallies"}, [this](const RedisValue& value) {
-      for (const std::string& field : value.Texts()) {
-        if (!removed_.contains(field)) continue;
-        context_.Violated(Rule::kRemovals, fmt::format("the removed field {} is back", field));
-      }
-    });
+    for (const auto& [key, fields] : removed_) {
+      context_.ReadBack({"HKEYS", key}, [this, key, fields](const RedisValue& value) {
+        for (const std::string& field : value.Texts()) {
+          if (std::ranges::count(fields, field) == 0) continue;
+          context_.Violated(Rule::kRemovals,
+                            fmt::format("the removed field {} of {} is back", field, key));
+        }
+      });
+    }
     for (const std::string& key : filled_) {
       context_.ReadBack({"SMEMBERS", key}, [this, key](const RedisValue& value) {
         const size_t left = value.Texts().size();
@@ -53,11 +60,13 @@ class RemovalJudge final : public RedisJudge {
   }
 
  private:
-  static constexpr size_t kAddedMin = 24;
+  static constexpr size_t kAddedMin = 12;
+  static constexpr size_t kFields = 6;
   static constexpr size_t kMembers = 12;
   static constexpr const char* kRemoveIfBothShow =
-      "if redis.call('HGET', KEYS[1], ARGV[1]) ~= '101' then return 0 end "
-      "return redis.call('HDEL', KEYS[1], ARGV[1])";
+      "local gone = {} for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do "
+      "if redis.call('HGET', KEYS[1], field) == '101' then "
+      "redis.call('HDEL', KEYS[1], field) gone[#gone + 1] = field end end return gone";
   static constexpr const char* kDeleteIfWhole =
       "if redis.call('SCARD', KEYS[1]) ~= tonumber(ARGV[1]) then return 0 end "
       "return redis.call('DEL', KEYS[1])";
@@ -66,12 +75,17 @@ class RemovalJudge final : public RedisJudge {
     return reply.done() && reply.value.Texts() == std::vector<std::string>{"1"};
   }
 
-  void Add(const std::string& field) {
-    context_.Ask({{"HINCRBY", "tallies", field, "1"}}, [](const auto&) {});
-    context_.Ask({{"HINCRBY", "tallies", field, "100"}},
-                 [this, field](const RedisClients::Replies& replies) {
-                   if (replies[0].done()) added_.push_back(field);
-                 });
+  void Add(const std::string& key) {
+    std::vector<RedisCommand> ascending;
+    std::vector<RedisCommand> descending;
+    for (size_t i = 0; i < kFields; ++i) {
+      ascending.push_back({"HINCRBY", key, fmt::format("field{}", i), "1"});
+      descending.push_back({"HINCRBY", key, fmt::format("field{}", kFields - 1 - i), "100"});
+    }
+    context_.Ask(std::move(ascending), [](const auto&) {});
+    context_.Ask(std::move(descending), [this, key](const RedisClients::Replies& replies) {
+      if (replies[0].done()) added_.push_back(key);
+    });
   }
 
   void FillAndDelete(const std::string& key) {
@@ -93,7 +107,7 @@ class RemovalJudge final : public RedisJudge {
   std::deque<std::string> added_;
   std::vector<std::string> filled_;
   // Acknowledged.
-  std::set<std::string> removed_;
+  std::map<std::string, std::vector<std::string>> removed_;  // fields, by key
   std::set<std::string> deleted_;
 };
 
