@@ -85,7 +85,8 @@ struct PutVerb {
 
 // A delete coordinated here: Record::Delete. Results as for PutVerb. Deleting what was never seen
 // writes nothing; and kUnavailable where all that this replica holds is less than it held. Of a key
-// with chunks it removes nothing, unless that has several plain values.
+// with chunks, and without `seen` of any collection, it removes nothing, unless the key has several
+// plain values.
 struct DeleteVerb {
   std::optional<lattice::CausalContext> seen;  // nullopt: all that this replica holds
 };

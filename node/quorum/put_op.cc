@@ -374,7 +374,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     AnswerAll(context, std::nullopt);
     return true;
   }
-  if (kind_ == Kind::kDelete && storage::HasChunks(record_)) {
+  // The store has left a collection to the key's leader (storage::DeleteVerb).
+  if (kind_ == Kind::kDelete &&
+      (storage::HasChunks(record_) || (rounds_.in_first() && storage::SiblingsIn(record_) > 0))) {
     // The leader may find nothing left to change in this record, and then sends it to nobody.
     for (const PeerIndex& peer : placement().replicas) {
       if (peer != kSelf && context.peers.Reachable(peer)) Ask(context, {&peer, 1}, record_, 0);

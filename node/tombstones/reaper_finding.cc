@@ -366,8 +366,8 @@ bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string
                    const std::string& next, WallTime dead_since) {
   if (IsOrderedBucket(storage::BucketIn(key)) && HoldsInvocation(record, context.now.wall))
     return false;
-  const bool dead =
-      IsDead(record, dead_since, setting_.buckets.Find(storage::BucketIn(key)).conflict);
+  const BucketProperties& bucket = setting_.buckets.Find(storage::BucketIn(key));
+  const bool dead = IsDead(record, dead_since, bucket.conflict);
   const auto tend = [&](std::string own) {
     // A region that is away may have extended the key's life.
     if (setting_.topology.spans_regions() && !AllAreHere(context)) return;
@@ -388,6 +388,12 @@ bool Reaper::MayGo(OpContext& context, const std::string& key, const std::string
     return dead && !shows && !is_voted && !storage::IsChunkOf(next, key);
   }
   std::string own = storage::KeyWithoutChunk(key);
+  if (dead && !bucket.one_order() && storage::SiblingsIn(record) > 0) {
+    // An expired field may hide parts of itself in other records, so its leader has to remove it.
+    // An absent node may have extended its life.
+    if (own != tended_ && (mode_ != Mode::kReaping || AllAreHere(context))) tend(std::move(own));
+    return false;
+  }
   if (!dead && own != shown_ && own != tended_) tend(std::move(own));
   return dead;
 }

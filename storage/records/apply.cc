@@ -147,8 +147,14 @@ Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view store
   if (!record.has_value()) return std::unexpected(record.error());
   const lattice::CausalContext& seen = remove.seen.has_value() ? *remove.seen : record->context();
   const unsigned levels = std::max(types::ChunkLevels(seen), types::ChunkLevels(record->context()));
-  // The key's leader deletes a large collection as a whole, and refuses to drop several values.
-  if (levels > 0 && std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
+  // This replica may hold only a part of a collection, or not know yet that it has chunks.
+  const bool may_be_part =
+      !remove.seen && std::ranges::any_of(record->siblings(), [](const lattice::Sibling& sibling) {
+        return !sibling.field.empty() && !types::IsNoteField(sibling.field);
+      });
+  // The key's leader deletes a collection as a whole, and refuses to drop several values.
+  if ((levels > 0 || may_be_part) &&
+      std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
     record = DecodeRecord(stored);
     if (!record.has_value()) return std::unexpected(record.error());
     record->Delete(types::ContextOfLevels(levels));

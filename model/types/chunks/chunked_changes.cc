@@ -175,6 +175,7 @@ ChunkedKey::Scattering ChunkedKey::BeginScatter(Elements* key) {
   // While there are chunks, the index counts removals, which saves writing the key's own record.
   terms_.marks_removals = marks_removals_ && key->size() <= root().contents.siblings;
   if (marks_removals_ && key->needs_removal_mark() && book_ != nullptr) book_->NoteChange();
+  was_deleted_ |= key->cleared() && book_ != nullptr && !book_->chunks().empty();
   key->Finish(&view_);
   Scattering scattering{.cleared = key->cleared(), .elements = key->expiry_changes().size()};
   const std::span<const Dot> confirmed = key->confirmed_in_place();

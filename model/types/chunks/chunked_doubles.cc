@@ -62,8 +62,7 @@ std::optional<DoubledElements::Element> ChunkedKey::DoubledOf(std::span<const Se
   return element;
 }
 
-// The reaper removes a chunk once all of it has expired. A value that has lost against an expiring
-// one in that chunk would then show again.
+// They would show again once the expired value has left its record.
 void ChunkedKey::DropOutlivingParts(std::span<const Seen> parts, ChangesOf* changes) const {
   const Seen* latest = nullptr;
   for (const Seen& part : parts) {
@@ -71,13 +70,29 @@ void ChunkedKey::DropOutlivingParts(std::span<const Seen> parts, ChangesOf* chan
     if (value.chain != 0 || CollectionOf(value.field) != Type::kHash) continue;
     if (latest == nullptr || value.timestamp >= latest->sibling->timestamp) latest = &part;
   }
-  if (latest == nullptr || latest->sibling->expires_at == lattice::Sibling::kNever) return;
+  if (latest == nullptr || !latest->sibling->ExpiredAt(terms_.now)) return;
   for (const auto& [sibling, row] : parts) {
-    const bool counts = sibling->chain != 0 && !latest->sibling->ExpiredAt(terms_.now);
-    if (row != latest->row && sibling->field == latest->sibling->field && !counts) {
+    if (row != latest->row && sibling->field == latest->sibling->field) {
       (*changes)[row].dropped.push_back(sibling->dot);
     }
   }
+}
+
+bool ChunkedKey::EmptyExpiredChunks() {
+  std::set<std::string> expired;
+  has_expired_chunks_ = false;
+  for (const auto& [chunk, contents] : book_->chunks()) {
+    if (contents.counts.any() || IsOfStream(chunk)) continue;
+    has_expired_chunks_ = expired.size() == limits_.swept_chunks_max;
+    if (has_expired_chunks_) break;
+    expired.insert(chunk);
+  }
+  if (!HasAll(expired)) return false;
+  for (const std::string& chunk : expired) {
+    Rows::value_type* const row = RowOf(chunk);
+    Change(row, {.dropped = DotsOf(row->second.excerpt.ReadAll())});
+  }
+  return CheckDoubles();
 }
 
 bool ChunkedKey::CheckDoubles() {

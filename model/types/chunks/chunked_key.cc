@@ -281,6 +281,8 @@ bool ChunkedKey::Tend() {
     ClearAll();
   } else if (!beyond_.counts[key.type()] && (key.type() != Type::kStream || !has_groups)) {
     ClearChunks();
+  } else if (terms_.writes_notes) {
+    return EmptyExpiredChunks();
   }
   return true;
 }

@@ -152,6 +152,10 @@ class ChunkedKey {
   size_t bytes_added() const;
   // Chunks with what was removed that was never read.
   const std::set<std::string>& cleared() const { return cleared_; }
+  // Whether a command has deleted or replaced the whole collection while it had chunks.
+  bool was_deleted() const { return was_deleted_; }
+  // Whether kTend has left chunks to empty for another one.
+  bool has_expired_chunks() const { return has_expired_chunks_; }
   // The chunks that get an edit.
   std::set<std::string> EditedChunks() const;
   // Whether some command has changed the key, even if a later one has undone that.
@@ -263,6 +267,9 @@ class ChunkedKey {
   // Both take all siblings of one name, by dot.
   std::optional<DoubledElements::Element> DoubledOf(std::span<const Seen> parts) const;
   void DropOutlivingParts(std::span<const Seen> parts, ChangesOf* changes) const;
+  // Of chunks in which all fields have expired, because the reaper cannot tell whether those are
+  // doubled. Requires HasCounts. False: something is lacking.
+  bool EmptyExpiredChunks();
   // `rows`: those that hold the checked names of these branches.
   void ReorderDoubles(std::span<Rows::value_type* const> rows, const std::set<uint32_t>& branches);
   // What the score order has under this record's name.
@@ -426,6 +433,8 @@ class ChunkedKey {
   bool moved_elements_ = false;
   bool is_moving_ = false;
   bool changed_ = false;
+  bool was_deleted_ = false;
+  bool has_expired_chunks_ = false;
 
   bool is_sliced_ = false;
   bool is_bulk_ = false;

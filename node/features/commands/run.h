@@ -60,6 +60,7 @@ struct LargeKey {
   types::DeletedDots deleted = {};         // by this run
   std::set<std::string> may_defer = {};    // cleared chunks that get no edit
   std::vector<std::string> deferred = {};  // of those: they get no tombstone in this run either
+  bool must_note_delete = false;           // even if nothing is deferred
   bool written = false;                    // its changes are on their way
   // It refuses clients (wire/restore_request.h).
   bool is_being_restored = false;

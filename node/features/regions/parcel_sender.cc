@@ -4,9 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include "model/types/chunks/deleted_dots.h"
 #include "ring/token.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
@@ -25,7 +27,7 @@ constexpr size_t kUnsentMax = 2048;
 // first reads are few too, because they show the size of the records.
 constexpr Duration kOwnReadTimeMax = milliseconds(2);
 constexpr size_t kUnsentMin = 32;
-static_assert(kUnsentMax <= ParcelCodec::kRecordsMax);
+static_assert(2 * kUnsentMax <= ParcelCodec::kRecordsMax);  // with their keys' own records
 // Keys wait so long for others, or until so many have come, to share a parcel.
 constexpr Duration kGatherTime = milliseconds(25);
 constexpr size_t kGatheredKeys = 256;
@@ -37,6 +39,9 @@ constexpr uint32_t kSmallRecordBytesMax = 8 << 10;
 constexpr size_t kUnknownRecordBytes = size_t{32} << 10;
 // After so many failures a key goes by itself, in case another one of its slot is the cause.
 constexpr uint8_t kFailuresUntilAlone = 3;
+// And after so many a chunk goes without its key's own record, since the receiver refuses only a
+// single record as too large for good.
+constexpr uint8_t kFailuresUntilBare = 250;
 
 // In the place of a comparison's id, for the keys of node/features/regions/dropped_hints.h.
 constexpr uint64_t kDroppedHintsExchange = UINT64_MAX;
@@ -62,7 +67,8 @@ ParcelSender::ParcelSender(const Services& node, Outbox* outbox, ParcelCodec* co
       codec_(*codec),
       region_(region),
       queue_(outbox, outbox->TakeCursor(region), node.options.parcel_bytes_max / kTransferBytes),
-      transfers_(node.options.parcel_bytes_max / kTransferBytes,
+      // Each may need another one for its key's own record.
+      transfers_(2 * (node.options.parcel_bytes_max / kTransferBytes),
                  static_cast<uint32_t>(node.random.Next()), TransferIdsOf(region)),
       window_(node.options.parcel_bytes_max),
       unsent_max_(kUnsentMin) {}
@@ -192,8 +198,8 @@ void ParcelSender::Advance(OpContext& context, bool is_urgent) {
 }
 
 bool ParcelSender::HasRoom(size_t bytes_max, size_t unsent_max) const {
-  return !transfers_.full() && transfers_.size() < sent_ + unsent_max &&
-         bytes_in_flight_ < bytes_max;
+  return transfers_.size() < node_.options.parcel_bytes_max / kTransferBytes &&
+         transfers_.size() < sent_ + unsent_max && bytes_in_flight_ < bytes_max;
 }
 
 void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
@@ -203,14 +209,20 @@ void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
       !ring::HasRegion(node_.topology.RegionsOf(bucket.replicas()), region_)) {
     return Arrived(item);
   }
-  storage::ReadVerb read{.bytes_max = item.bytes == 0 ? kSmallRecordBytesMax : 0};
+  Read(context, std::move(item), 0);
+}
+
+void ParcelSender::Read(OpContext& context, RegionQueue::Item item, uint64_t for_parcel) {
+  storage::ReadVerb read{.bytes_max =
+                             item.bytes == 0 && for_parcel == 0 ? kSmallRecordBytesMax : 0};
   if (item.is_hint) {
     for (const auto& [owner, notes] : context.hints.notes()) read.hint_owners.push_back(owner);
   }
   const size_t charged = std::max(item.bytes, item.is_hint ? kUnknownRecordBytes : usual_bytes_);
   context.effects.verbs.push_back(
       {.id = transfers_.NextId(), .key = item.key, .action = std::move(read)});
-  Transfer transfer{.item = std::move(item), .began_at = context.now.monotonic};
+  Transfer transfer{
+      .item = std::move(item), .began_at = context.now.monotonic, .for_parcel = for_parcel};
   Charge(&transfer, charged);
   transfers_.Insert(std::move(transfer));
 }
@@ -297,6 +309,7 @@ void ParcelSender::OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* 
 // --- Sending
 
 void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) {
+  if (transfer->for_parcel != 0) return EndOwnRecord(id, /*has_failed=*/false);
   const std::string& key = transfer->item.key;
   const auto placed = node_.topology.PlaceIn(region_, {storage::TokenOfKey(key)},
                                              node_.buckets.Find(storage::BucketIn(key)), {});
@@ -326,6 +339,11 @@ void ParcelSender::EndTurn(OpContext& context) {
   queue_.ReadUrgent([this](std::string_view key) {
     return node_.buckets.Find(storage::BucketIn(key)).w_regions > 1;
   });
+  for (auto parcel = unsent_.begin(); parcel != unsent_.end();) {
+    const auto current = parcel++;
+    if (current->second.reads > 0) continue;
+    SendWithOwnRecords(context, unsent_.extract(current).mapped());
+  }
   const auto transfer_of = [&](uint64_t id) -> const Transfer& { return *transfers_.Find(id); };
   for (auto& [to, ids] : std::exchange(ready_, {})) {
     std::ranges::stable_sort(
@@ -344,23 +362,87 @@ void ParcelSender::EndTurn(OpContext& context) {
             same_slot && std::max(last.item.failures, next.item.failures) >= kFailuresUntilAlone;
         if (fits && !goes_alone) continue;
       }
-      Send(context, to, std::span(ids).subspan(first, at - first));
+      const std::span part = std::span(ids).subspan(first, at - first);
+      ReadOwnRecords(context, {.to = to, .transfers = {part.begin(), part.end()}});
       first = at;
       bytes = 0;
     }
   }
 }
 
-void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids) {
+void ParcelSender::ReadOwnRecords(OpContext& context, UnsentParcel parcel) {
+  const uint64_t parcel_id = parcel.transfers.front();
+  std::map<std::string, bool> is_hint_by_key;
+  for (const uint64_t id : parcel.transfers) {
+    const RegionQueue::Item& item = transfers_.Find(id)->item;
+    if (storage::ChunkIn(item.key).empty() || item.failures >= kFailuresUntilBare) continue;
+    is_hint_by_key[storage::KeyWithoutChunk(item.key)] |= item.is_hint;
+  }
+  if (is_hint_by_key.empty()) return Send(context, parcel, parcel.transfers);
+  parcel.reads = is_hint_by_key.size();
+  unsent_.emplace(parcel_id, std::move(parcel));
+  for (const auto& [key, is_hint] : is_hint_by_key) {
+    Read(context, {.key = key, .is_hint = is_hint}, parcel_id);
+  }
+}
+
+void ParcelSender::EndOwnRecord(uint64_t id, bool has_failed) {
+  Transfer& transfer = *transfers_.Find(id);
+  UnsentParcel& parcel = unsent_.at(transfer.for_parcel);
+  const auto own = storage::DecodeOutline(transfer.record);
+  // The region's note of its own sweep proves that it has the note of the delete.
+  if (own && !types::DeletedDots::UnsweptIn(own->context(), region_.value).empty()) {
+    parcel.own_records[transfer.item.key] = std::move(transfer.record);
+  }
+  parcel.has_failed |= has_failed;
+  --parcel.reads;
+  End(id);
+}
+
+void ParcelSender::SendWithOwnRecords(OpContext& context, const UnsentParcel& parcel) {
+  std::span rest(parcel.transfers);
+  if (parcel.has_failed) {
+    for (const uint64_t id : rest) Fail(context.now.monotonic, id);
+    return;
+  }
+  // The own records were not counted when the parcel was formed.
+  size_t bytes = 0;
+  for (const auto& [key, record] : parcel.own_records) {
+    bytes += record.size();
+    if (bytes <= kSlotParcelBytesMax) continue;
+    const auto comes_first = [&](uint64_t id) { return transfers_.Find(id)->item.key < key; };
+    const auto count = static_cast<size_t>(std::ranges::count_if(rest, comes_first));
+    if (count > 0) Send(context, parcel, rest.first(count));
+    rest = rest.subspan(count);
+    bytes = record.size();
+  }
+  Send(context, parcel, rest);
+}
+
+void ParcelSender::Send(OpContext& context, const UnsentParcel& unsent,
+                        std::span<const uint64_t> part) {
   std::vector<wire::KeyedRecord> records;
+  std::vector<uint64_t> ids;
   size_t bytes = 0;
   bool has_patches = false;
-  sent_ += ids.size();
-  for (const uint64_t id : ids) {
+  sent_ += part.size();
+  const auto& owns = unsent.own_records;
+  for (const uint64_t id : part) {
     Transfer& transfer = *transfers_.Find(id);
     bytes += transfer.charged;
-    const RegionQueue::Item& item = transfer.item;
+    RegionQueue::Item& item = transfer.item;
     std::string record = std::exchange(transfer.record, {});
+    const auto own = owns.empty() ? owns.end() : owns.find(storage::KeyWithoutChunk(item.key));
+    if (own != owns.end() && own->first == item.key) {
+      storage::JoinVerb later{.record = own->second};
+      record = storage::ApplyJoin(&later, record, {}).value_or(own->second);
+      item.needs_record = true;
+    } else if (own != owns.end() && (records.empty() || records.back().key < own->first ||
+                                     records.back().key == item.key)) {
+      // The receiver stores the keys of a hash slot as one batch as long as they ascend.
+      records.push_back({.key = own->first, .record = own->second});
+      ids.push_back(0);
+    }
     auto patch = outbox_.patches().Send(item.key, record, region_);
     // A refusal would cost a waiting client one more round trip.
     if (patch && !item.is_urgent && !item.needs_record) {
@@ -368,8 +450,10 @@ void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64
       has_patches = true;
     }
     records.push_back({.key = item.key, .record = std::move(record)});
+    ids.push_back(id);
   }
-  wire::Parcel parcel{.op = ids.front(), .compressed = codec_.Pack(records)};
+  const PeerIndex to = unsent.to;
+  wire::Parcel parcel{.op = part.front(), .compressed = codec_.Pack(records)};
   context.counters.Add(Count::kParcelsSent);
   context.counters.Add(Count::kParcelRecordsSent, ids.size());
   context.counters.Add(Count::kParcelBytesSent, parcel.compressed.size());
@@ -377,7 +461,7 @@ void ParcelSender::Send(OpContext& context, PeerIndex to, std::span<const uint64
   const Duration patience =
       kParcelReplyMax + kReplyTimePerByte * static_cast<Duration::rep>(parcel.compressed.size());
   parcels_[parcel.op] = {.to = to,
-                         .transfers = {ids.begin(), ids.end()},
+                         .transfers = std::move(ids),
                          .bytes = bytes,
                          .has_patches = has_patches,
                          .sent_at = now,
@@ -392,11 +476,12 @@ void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::Parce
     return context.counters.Add(Count::kLateReplies);
   }
   const SentParcel parcel = std::move(parcels_.extract(found).mapped());
-  sent_ -= parcel.transfers.size();
   context.peers.Answered(from);
   if (reply.outcomes.empty())
     window_.Answered(context.now.monotonic, parcel.sent_at, parcel.bytes, bytes_in_flight_);
   for (size_t at = 0; at < parcel.transfers.size(); ++at) {
+    if (parcel.transfers[at] == 0) continue;
+    --sent_;
     Outcome outcome = reply.outcomes.empty() ? Outcome::kStored : Outcome::kTryAgain;
     if (at < reply.outcomes.size()) outcome = static_cast<Outcome>(reply.outcomes[at]);
     if (outcome == Outcome::kRefused) context.counters.Add(Count::kParcelRecordsRefused);
@@ -423,6 +508,7 @@ RegionQueue::Item ParcelSender::End(uint64_t id) {
 }
 
 void ParcelSender::Fail(MonotonicTime now, uint64_t id) {
+  if (transfers_.Find(id)->for_parcel != 0) return EndOwnRecord(id, /*has_failed=*/true);
   RegionQueue::Item item = End(id);
   // It wraps around to a value that still sends the key alone, and to each receiver in turn.
   item.failures = item.failures == UINT8_MAX ? kFailuresUntilAlone : item.failures + 1;
@@ -453,8 +539,11 @@ void ParcelSender::Tick(OpContext& context) {
     const SentParcel& parcel = each.second;
     if (now < parcel.give_up_at && context.peers.Reachable(parcel.to)) return false;
     context.peers.LeftUnanswered(parcel.to);
-    sent_ -= parcel.transfers.size();
-    for (const uint64_t id : parcel.transfers) Fail(now, id);
+    for (const uint64_t id : parcel.transfers) {
+      if (id == 0) continue;
+      --sent_;
+      Fail(now, id);
+    }
     return true;
   });
   for (const uint64_t id : asking_ > 0 ? transfers_.Ids() : std::vector<uint64_t>()) {

@@ -7,6 +7,10 @@
 // Every try reads the record anew, as an operation that fences wait for (node/tombstones/fences.h).
 // The records that one event-loop iteration has read for one receiver form a parcel. The bytes in
 // flight follow the link (node/features/regions/link_window.h). Part of the node, on its thread.
+//
+// A chunk that a large delete has emptied must not arrive before the delete's note
+// (model/types/chunks/deleted_dots.h). So a parcel with chunks waits until their keys' own records
+// have been read too, and takes along each that has a note which the region may lack.
 #pragma once
 
 #include <cstddef>
@@ -72,11 +76,21 @@ class ParcelSender {
     std::vector<PeerIndex> awaited = {};
     size_t answers_needed = 0;
     MonotonicTime give_up_at = MonotonicTime::max();
+    // Not 0: it reads a key's own record for this UnsentParcel, and has no note.
+    uint64_t for_parcel = 0;
+  };
+  struct UnsentParcel {
+    PeerIndex to;
+    std::vector<uint64_t> transfers;  // by key
+    // That must be stored with their chunks.
+    std::map<std::string, std::string> own_records = {};
+    size_t reads = 0;  // of own records, under way
+    bool has_failed = false;
   };
   struct SentParcel {
     PeerIndex to;
-    std::vector<uint64_t> transfers;
-    size_t bytes = 0;  // of the window
+    std::vector<uint64_t> transfers;  // one for each record; 0: that was taken along
+    size_t bytes = 0;                 // of the window
     bool has_patches = false;
     MonotonicTime sent_at;
     MonotonicTime give_up_at;
@@ -97,13 +111,20 @@ class ParcelSender {
   // Whether one more key may be read, if the bytes in flight are to stay below these.
   bool HasRoom(size_t bytes_max, size_t unsent_max) const;
   void Begin(OpContext& context, RegionQueue::Item item);
+  void Read(OpContext& context, RegionQueue::Item item, uint64_t for_parcel);
   // From now on the transfer counts with so many bytes against the window.
   void Charge(Transfer* transfer, size_t bytes);
   void OnRead(OpContext& context, uint64_t id, Transfer* transfer, storage::StoreResult&& result);
   void OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* transfer);
   // Its record is complete.
   void Address(OpContext& context, uint64_t id, Transfer* transfer);
-  void Send(OpContext& context, PeerIndex to, std::span<const uint64_t> ids);
+  // Sends the parcel once they have been read.
+  void ReadOwnRecords(OpContext& context, UnsentParcel parcel);
+  // Requires a transfer with `for_parcel`.
+  void EndOwnRecord(uint64_t id, bool has_failed);
+  void SendWithOwnRecords(OpContext& context, const UnsentParcel& parcel);
+  // `part`: of its transfers.
+  void Send(OpContext& context, const UnsentParcel& unsent, std::span<const uint64_t> part);
   RegionQueue::Item End(uint64_t id);
   void Fail(MonotonicTime now, uint64_t id);
 
@@ -123,7 +144,8 @@ class ParcelSender {
   std::optional<uint64_t> hint_scan_;  // like `scan_`, of dropped hints
   OperationTable<Transfer> transfers_;
   std::map<PeerIndex, std::vector<uint64_t>> ready_;  // by receiver
-  std::map<uint64_t, SentParcel> parcels_;            // by the id of their first transfer
+  std::map<uint64_t, UnsentParcel> unsent_;           // by the id of their first transfer
+  std::map<uint64_t, SentParcel> parcels_;            // likewise
   size_t sent_ = 0;                                   // transfers in those
   size_t asking_ = 0;                                 // transfers that await replicas
 

@@ -49,11 +49,30 @@ lattice::Record WithCopiesOfDoubles(lattice::Record own, const storage::EditVerb
   return own;
 }
 
+// Whether the edit drops increments from `own`, and adds no element.
+bool OnlyDropsIncrements(const lattice::Record& own, const storage::EditVerb& edit) {
+  lattice::Excerpt edited(own);
+  types::EditChunk(edit.words.unpacked(), edit.terms, &edited);
+  const auto count = [](const lattice::Record& record, bool increments) {
+    return std::ranges::count_if(record.siblings(), [&](const lattice::Sibling& sibling) {
+      return types::HasName(sibling) && (sibling.chain != 0) == increments;
+    });
+  };
+  return count(edited.record(), true) < count(own, true) &&
+         count(edited.record(), false) == count(own, false);
+}
+
 }  // namespace
 
 void PlantInChunkEdit(PlantedBug bug,
                       const std::function<std::string(const std::string&)>& record_of,
                       Random* random, storage::StoreVerb* verb) {
+  if (bug == PlantedBug::kDeleteBeginsHere) {
+    auto* const remove = std::get_if<storage::DeleteVerb>(&verb->action);
+    const auto stored = storage::DecodeRecord(record_of(verb->key));
+    if (remove != nullptr && !remove->seen && stored) remove->seen = stored->context();
+    return;
+  }
   auto* const edit = std::get_if<storage::EditVerb>(&verb->action);
   if (edit == nullptr || edit->round || edit->others.empty() ||
       edit->words.unpacked().front() != types::kChunkEdit || !storage::ChunkIn(verb->key).empty()) {
@@ -61,6 +80,12 @@ void PlantInChunkEdit(PlantedBug bug,
   }
   std::string& own = edit->others.front();
   if (bug == PlantedBug::kDeleteInSteps) return LeaveOutDeleteNote(&own);
+  if (bug == PlantedBug::kExpiredChunkAlone) {
+    if (OnlyDropsIncrements(*storage::DecodeRecord(own), *edit)) {
+      edit->words = types::PackChunkEdit({});
+    }
+    return;
+  }
   const auto is_in_chunk = [&](const lattice::Sibling& element) {
     const std::string key =
         storage::KeyOfChunk(verb->key, types::ChunkOf(types::NameIn(element), 1));

@@ -1,4 +1,4 @@
-// The injected bugs of large collections (planted_bug.h). Each falsifies the edits of a key's own
+// The injected bugs of large collections (planted_bug.h). Each falsifies the writes of a key's own
 // record on their way to the store, so the code under test needs no switch.
 #pragma once
 

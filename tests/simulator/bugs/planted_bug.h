@@ -93,6 +93,8 @@ enum class PlantedBug : uint16_t {
   kSummarySkipped,      // a page of chunk summaries lacks its last
   kTidyingCopies,       // a leader gives a new dot to an element that lies in two records
   kDeleteInSteps,       // the first batch of a large delete does not note it
+  kDeleteBeginsHere,    // a delete without a context removes the elements that its coordinator has
+  kExpiredChunkAlone,   // an expired field leaves its increments in another record behind
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -412,6 +414,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "summary-skipped",
                         "tidying-copies",
                         "delete-in-steps",
+                        "delete-begins-here",
+                        "expired-chunk-alone",
                         "reserved-for-ever",
                         "digests-unheard",
                         "misfit-acked",
@@ -688,6 +692,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kHolderHidden,         PlantedBug::kReservedForEver,
     PlantedBug::kResignationUntold,    PlantedBug::kAddSkipsPresent,
     PlantedBug::kTidyingCopies,        PlantedBug::kDeleteInSteps,
+    PlantedBug::kDeleteBeginsHere,     PlantedBug::kExpiredChunkAlone,
     PlantedBug::kReceiptsDropped,      PlantedBug::kStoredBeforeArrival,
     PlantedBug::kResendUnnamed,        PlantedBug::kResendUnordered,
     PlantedBug::kFallbackAtOnce,       PlantedBug::kGroupUnrecorded,

@@ -166,6 +166,8 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       return true;
     case PlantedBug::kTidyingCopies:
     case PlantedBug::kDeleteInSteps:
+    case PlantedBug::kDeleteBeginsHere:
+    case PlantedBug::kExpiredChunkAlone:
       PlantInChunkEdit(
           setting_.bug, [this](const std::string& key) { return RecordOf(key); }, &random_, verb);
       return true;

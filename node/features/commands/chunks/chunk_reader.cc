@@ -86,6 +86,8 @@ bool HasSizeLimit(const Services& node, const Run& run) {
   return node.buckets.Find(run.coordination().bucket).bytes_max > 0;
 }
 
+bool GoesToOtherRegions(const Run& run) { return run.coordination().placement.other_regions != 0; }
+
 bool TendsItsKey(const Run& run) {
   return std::ranges::any_of(run.requests, [](const Run::Request& one) { return one.edit.tends; });
 }
@@ -336,7 +338,10 @@ void ChunkReader::PlanReads(const OpContext& context, Run& run, const Run::Key& 
   } else {
     to_read = cleared;
   }
-  if (!run.coordination().linearizable() && context.is_upgraded() && !cleared.empty()) {
+  if (!run.coordination().linearizable() && context.is_upgraded() &&
+      (!cleared.empty() || large.chunked->was_deleted())) {
+    // In a backlog, another region gets even the records of one batch one by one.
+    large.must_note_delete = GoesToOtherRegions(run);
     large.may_defer = cleared;
     for (const std::string& chunk : large.chunked->EditedChunks()) large.may_defer.erase(chunk);
   }
@@ -567,15 +572,17 @@ lattice::CausalContext ChunkReader::NotesOf(const Run& run, const Run::Key& key,
   }
   lattice::CausalContext notes;
   if (run.coordination().linearizable()) return notes;
-  // In a backlog, another region gets even the records of one batch one by one.
-  if (!large.deferred.empty() || (!large.may_defer.empty() && RunsInSeveralRegions(run))) {
+  if (!large.deferred.empty() || large.must_note_delete) {
     for (const auto& [chunk, edit] : edits) {
       if (chunk.empty()) continue;
       for (const lattice::Dot& dot : edit.dropped) large.deleted.Add(dot);
     }
-    notes = large.deleted.NoteOfDelete();
     book.deleted().Join(large.deleted);
     book.unswept().insert(large.deferred.begin(), large.deferred.end());
+  }
+  // A replica that has missed the first batch must not hold, and send on, chunks without the note.
+  if (!large.deferred.empty() || !edits.empty() || !large.tombstones.empty()) {
+    notes = book.deleted().NoteOfDelete();
   }
   if (!book.deleted().empty() && book.whole() && book.unswept().empty()) {
     notes.Join(std::exchange(book.deleted(), {}).NoteOfSweep(node_.topology.region().value));
@@ -611,7 +618,8 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
 
 void ChunkReader::ContinueSweeps(OpContext& context, const Run& run) {
   for (const Run::Key& key : run.keys()) {
-    if (!key.large || !key.large->written || key.large->book->unswept().empty()) continue;
+    if (!key.large || !key.large->written) continue;
+    if (key.large->book->unswept().empty() && !key.large->chunked->has_expired_chunks()) continue;
     context.inbox.large.push_back(
         {.coordination = {.key = key.key}, .words = PackWords({&types::kTend, 1})});
   }

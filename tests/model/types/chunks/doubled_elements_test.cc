@@ -155,18 +155,22 @@ TEST_F(DoubledFields, AreWholeInDrawsAndScans) {
   EXPECT_EQ(scanned.size(), size_t{kFields});
 }
 
-TEST(DoubledElements, DoNotOutliveAnExpiringValueWhoseChunkIsReaped) {
-  ChunkedReplica earlier = EventualReplica(1);
-  ChunkedReplica later = EventualReplica(2);
-  earlier.Run({"HSET", "token", "old"});
-  for (int i = 0; i < 4; ++i) later.Run({"HSET", std::to_string(i), "1"});
-  later.Run({"HSET", "token", "new"});
-  later.Join(earlier, nullptr);
-  later.Run({"HPEXPIRE", "1000", "FIELDS", "1", "token"});
-  later.now += std::chrono::seconds(2);
-  ASSERT_EQ(later.rows.erase(ChunkOf("token", 1)), 1U);
-  later.ForgetBook();
-  EXPECT_EQ(ReplyReader(later.Run({"HEXISTS", "token"})).Next().value_or(ReplyValue()).number, 0);
+TEST(DoubledElements, GoWithTheChunkOfTheirExpiredValue) {
+  for (const std::string command : {"HSET", "HINCRBY"}) {
+    ChunkedReplica earlier = EventualReplica(1);
+    ChunkedReplica later = EventualReplica(2);
+    earlier.Run({command, "token", "5"});
+    for (int i = 0; i < 4; ++i) later.Run({"HSET", std::to_string(i), "1"});
+    later.Run({"HSET", "lasting", "1"});
+    later.Run({"HSET", "token", "7"});
+    later.Run({"HPEXPIRE", "1000", "FIELDS", "1", "token"});
+    later.Join(earlier, nullptr);
+    later.now += std::chrono::seconds(2);
+    later.Run({std::string(kTend)});
+    EXPECT_TRUE(later.rows.at(ChunkOf("token", 1)).IsTombstone());
+    later.ForgetBook();
+    EXPECT_EQ(ReplyReader(later.Run({"HLEN"})).Next().value_or(ReplyValue()).number, 5) << command;
+  }
 }
 
 }  // namespace

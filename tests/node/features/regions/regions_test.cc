@@ -9,6 +9,8 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "base/text/words.h"
+#include "model/types/chunks/deleted_dots.h"
 #include "node/background/parcel.h"
 #include "node/features/regions/home_reports.h"
 #include "node/features/regions/link_window.h"
@@ -283,6 +285,9 @@ class ParcelsTest : public testing::Test {
     BucketProperties properties;
     properties.n = 1;
     EXPECT_TRUE(buckets.Set("b", properties).has_value());
+    BucketProperties at_home = properties;
+    at_home.home = "eu";
+    EXPECT_TRUE(buckets.Set("queues", at_home).has_value());
     properties.w_regions = 2;
     EXPECT_TRUE(buckets.Set("orders", properties).has_value());
     return buckets;
@@ -335,6 +340,89 @@ TEST_F(ParcelsTest, WritesThatClientsAwaitHaveHalfAWindowBesideAnOverfilledOne) 
   EXPECT_EQ(RecordsSent(), 1U);
   Put("orders", 100, kLarge);
   EXPECT_LE(RecordsSent() * kLarge, kWindowBytes / 2);
+}
+
+class LargeDeleteParcelsTest : public ParcelsTest {
+ protected:
+  // Deletes a large set while the other region is away. That then refuses each parcel so often that
+  // every record also travels by itself.
+  void ExpectNoChunkWithoutNote(const std::string& bucket, bool reads_first) {
+    bench_.Receive(Bench::Peer(2),
+                   wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                    .stage = {},
+                                    .settings = {},
+                                    .disk_format = storage::kFormatVersion,
+                                    .common_format = storage::kFormatVersion});
+    bench_.PeerDown(Bench::Peer(2));
+    std::vector<std::string> add = {"SADD"};
+    for (int i = 0; i < 150; ++i) add.push_back("a rather long member " + std::to_string(i));
+    Await(Run(bucket, {add.begin(), add.end()}));
+    bench_.HoldStore();
+    // The next commands wait behind this one, and share a run.
+    Run(bucket, {"SADD", "last"});
+    if (reads_first) Run(bucket, {"SMEMBERS"});
+    const uint64_t ticket = Run(bucket, {"DEL"});
+    bench_.ReleaseStore();
+    Await(ticket);
+
+    bench_.PeerUp(Bench::Peer(2));
+    size_t parcels_with_chunks = 0;
+    for (int attempt = 0; attempt < 6; ++attempt) {
+      for (const auto& records : RefuseParcels()) {
+        if (storage::ChunkIn(records.back().key).empty()) continue;
+        ++parcels_with_chunks;
+        ASSERT_EQ(records.front().key, storage::KeyWithoutChunk(records.back().key));
+        const auto own = storage::DecodeRecord(records.front().record);
+        ASSERT_TRUE(own.has_value());
+        EXPECT_FALSE(types::DeletedDots::NotedIn(own->context()).empty());
+      }
+    }
+    EXPECT_GT(parcels_with_chunks, 20U);
+  }
+
+ private:
+  uint64_t Run(const std::string& bucket, const std::vector<std::string_view>& words) {
+    wire::ClientRequest request = PutOf("members", "");
+    request.bucket = bucket;
+    request.deadline = std::chrono::seconds(10);
+    request.action = wire::EditAction{.words = PackWords(words)};
+    return bench_.Submit(std::move(request));
+  }
+  void Await(uint64_t ticket) {
+    for (int tick = 0; tick < 400 && bench_.Reply(ticket) == nullptr; ++tick) {
+      bench_.Sync();
+      bench_.Advance(std::chrono::milliseconds(25));
+    }
+    ASSERT_NE(bench_.Reply(ticket), nullptr);
+    const wire::ClientReply& reply = *bench_.Reply(ticket);
+    EXPECT_EQ(reply.error.value_or(Error()).text, "");
+  }
+  std::vector<std::vector<wire::KeyedRecord>> RefuseParcels() {
+    const auto refusal = static_cast<char>(wire::ParcelReply::Outcome::kTryAgain);
+    for (int tick = 0; tick < 4; ++tick) {
+      bench_.Sync();
+      bench_.Advance(std::chrono::milliseconds(25));
+    }
+    std::vector<std::vector<wire::KeyedRecord>> parcels;
+    for (const wire::Parcel& parcel : bench_.Sent<wire::Parcel>(Bench::Peer(2))) {
+      const size_t records = parcels.emplace_back(*ParcelCodec().Unpack(parcel.compressed)).size();
+      bench_.Receive(Bench::Peer(2),
+                     wire::ParcelReply{.op = parcel.op, .outcomes = std::string(records, refusal)});
+    }
+    return parcels;
+  }
+};
+
+TEST_F(LargeDeleteParcelsTest, NoChunkArrivesBeforeTheNote) {
+  ExpectNoChunkWithoutNote("b", false);
+}
+
+TEST_F(LargeDeleteParcelsTest, AlsoIfItsRunHasReadAllChunks) {
+  ExpectNoChunkWithoutNote("b", true);
+}
+
+TEST_F(LargeDeleteParcelsTest, AlsoInABucketWithAHome) {
+  ExpectNoChunkWithoutNote("queues", false);
 }
 
 TEST(OutboxSizes, AreKnownToWithinAPercentOfTheWhole) {
