@@ -87,8 +87,7 @@ Cluster::Cluster(const RunOptions& options)
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
   const auto fail = [this](std::string what) {
-    // A plan with tables loses no more disks than they must survive.
-    if (plan_.tables || KeptAllWrites()) checker_.Fail(std::move(what));
+    if (ChecksFrontEnds()) checker_.Fail(std::move(what));
   };
   if (plan_.tables) {
     tables_ =
@@ -164,11 +163,14 @@ Report Cluster::Run() {
   report.unknown = workload_->unknown();
   report.replies_checked = checker_.checked();
   report.faults = faults_->counts();
+  if (tables_) world_.rules.ChecksData("tables, rows and their indexes", ChecksFrontEnds());
+  if (rewinds_) world_.rules.ChecksData("restores to a point in time", ChecksFrontEnds());
+  if (redis_) redis_->CountCheckers(ChecksFrontEnds());
   if (redis_) report.counters = redis_->Counters();
   if (tables_) report.counters = tables_->Counters();
   if (rewinds_) report.counters.merge(rewinds_->Counters());
   report.counters["refusals_checked"] = refusals_.refusals_checked();
-  CountCheckedRules(&report.counters);
+  report.counters.merge(world_.rules.Counters());
   if (availability_) report.counters.merge(availability_->Counters());
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {

@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <string>
-#include <string_view>
 
 #include "base/time.h"
 #include "tests/simulator/bugs/planted_bug.h"
@@ -41,11 +40,6 @@ struct Report {
   std::array<uint64_t, kFaults> faults{};
   std::map<std::string, uint64_t> counters;  // of all nodes at the end, by the node's own names
 };
-
-// Counters with these prefixes, followed by the name of a rule, are 1 if the run has the data that
-// the rule is about, and if no fault or mode has switched the rule off.
-inline constexpr std::string_view kRuleApplies = "rule_applies/";
-inline constexpr std::string_view kRuleChecked = "rule_checked/";
 
 Report RunWorld(const RunOptions& options);
 

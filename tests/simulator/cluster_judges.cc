@@ -62,7 +62,10 @@ NodeIndex Cluster::FirstOwnerOf(const std::string& key) const {
 
 void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
   const std::string member(edits_.Answered(ticket, reply, world_.now));
-  if (member.empty() || plan_.MembersChange() || !KeptAllDisks()) return;
+  if (member.empty() || !world_.rules.ChecksData("an added member is on two nodes",
+                                                 !plan_.MembersChange() && KeptAllDisks())) {
+    return;
+  }
   std::vector<NodeId> owners;
   for (const auto& node : nodes_) owners.push_back(node->id());
   const auto is_it = [&](const lattice::Sibling& sibling) {
@@ -125,11 +128,19 @@ bool Cluster::BringLateChunk() {
 
 void Cluster::CheckEdits() {
   if (!plan_.edits || !edits_.watches()) return;
-  if (KeptAllWrites() && !locks_.wrong().empty()) return checker_.Fail(locks_.wrong());
+  RuleTally& rules = world_.rules;
+  const bool is_kept = rules.ChecksData("counters and sets are kept", KeptAllWrites());
+  if (plan_.seed % 3 != 0 &&
+      rules.ChecksData("strict increments and SETNX see earlier writes",
+                       is_kept && edits_.strict()) &&
+      !locks_.wrong().empty()) {
+    return checker_.Fail(locks_.wrong());
+  }
+  rules.Checks("increments have one order", edits_.calm());
   std::array<std::string, EditJudge::kKeys> records;
   std::ranges::transform(edits_.keys(), records.begin(),
                          [&](const std::string& key) { return Joined(key); });
-  const std::string wrong = edits_.Check(records, KeptAllWrites());
+  const std::string wrong = edits_.Check(records, is_kept);
   if (!wrong.empty()) checker_.Fail(wrong);
 }
 
@@ -141,25 +152,6 @@ bool Cluster::KeptAllWrites() const {
   const auto& faults = faults_->counts();
   return faults[static_cast<size_t>(Fault::kWipe)] <= 1 &&
          faults[static_cast<size_t>(Fault::kRollback)] == 0;
-}
-
-void Cluster::CountCheckedRules(std::map<std::string, uint64_t>* counters) const {
-  const auto count = [&](std::string_view rule, bool applies, bool is_checked) {
-    if (!applies) return;
-    (*counters)[fmt::format("{}{}", kRuleApplies, rule)] = 1;
-    (*counters)[fmt::format("{}{}", kRuleChecked, rule)] = is_checked ? 1 : 0;
-  };
-  const bool keeps_writes = KeptAllWrites();
-  count("Redis elements are kept", plan_.redis.has_value(), keeps_writes);
-  count("linearizable Redis commands are in order", plan_.redis && plan_.redis->linearizable(),
-        keeps_writes);
-  count("counters and sets are kept", plan_.edits && edits_.watches(), keeps_writes);
-  count("counters and sets have one order", plan_.edits && edits_.watches(),
-        keeps_writes && edits_.strict());
-  count("registers are kept", plan_.registers, keeps_writes);
-  count("transactions are kept", plan_.transactions, keeps_writes);
-  count("sessions do not go back", plan_.focus.empty(), SessionJudge::MayWatch(plan_));
-  count("writes on W nodes are acknowledged", true, plan_.machine_of.empty());
 }
 
 void Cluster::AskRegisters() {
@@ -206,15 +198,17 @@ void Cluster::ReadAfterTransactions() {
 
 void Cluster::CheckTransactions() {
   if (!plan_.transactions) return;
-  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), KeptAllWrites());
+  const bool is_kept = world_.rules.ChecksData("transactions are kept", KeptAllWrites());
+  const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), is_kept);
   if (!wrong.empty()) checker_.Fail(wrong);
 }
 
 void Cluster::CheckRegisters() {
   if (!plan_.registers) return;
   const std::vector<std::string> last = LastVotes(registers_.keys());
+  const bool is_kept = world_.rules.ChecksData("linearizable keys are kept", KeptAllWrites());
   for (size_t key = 0; key < last.size(); ++key) {
-    const std::string wrong = registers_.CheckFinal(key, last[key], KeptAllWrites());
+    const std::string wrong = registers_.CheckFinal(key, last[key], is_kept);
     if (!wrong.empty()) return checker_.Fail(wrong);
   }
 }

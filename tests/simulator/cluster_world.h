@@ -147,7 +147,9 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   bool KeptAllDisks() const;
   // At most one disk was lost, so every write with two copies has kept one.
   bool KeptAllWrites() const;
-  void CountCheckedRules(std::map<std::string, uint64_t>* counters) const;
+  // Whether the violations of Redis clients, tables and restores count. A plan with tables loses no
+  // more disks than they must survive.
+  bool ChecksFrontEnds() const { return plan_.tables || KeptAllWrites(); }
   // An addition to the set lies on two disks when it is acknowledged.
   void EditAnswered(uint64_t ticket, const wire::ClientReply& reply);
   // What all replicas hold together.

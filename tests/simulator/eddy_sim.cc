@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <CLI/CLI.hpp>
@@ -27,6 +28,7 @@
 #include "base/text/text.h"
 #include "tests/simulator/availability/availability_plan.h"
 #include "tests/simulator/bugs/mutants.h"
+#include "tests/simulator/checkers/rule_tally.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/hunt.h"
 #include "tests/simulator/minimize.h"
@@ -193,11 +195,16 @@ void PrintSummary(const Report& report) {
 }
 
 void PrintCheckedRules(const std::map<std::string, uint64_t>& counters) {
-  for (const auto& [name, runs] : counters) {
-    if (!name.starts_with(kRuleApplies)) continue;
-    const std::string rule = name.substr(kRuleApplies.size());
-    fmt::print("checked in {:>3} % of {:>5} runs: {}\n",
-               100 * counters.at(std::string(kRuleChecked) + rule) / runs, runs, rule);
+  std::optional<bool> is_of_data;
+  for (const RuleShare& share : RuleSharesOf(counters)) {
+    if (std::exchange(is_of_data, share.is_of_data) != share.is_of_data) {
+      fmt::print("{:<56} {:>7} {:>8} {:>9} {:>8}\n",
+                 share.is_of_data ? "rule about lost or revived data" : "other rule", "runs",
+                 "checked", "cases", "checked");
+    }
+    fmt::print("  {:<54} {:>7} {:>6} % {:>9} {:>6} %{}\n", share.rule, share.runs,
+               100 * share.checked_runs / share.runs, share.cases,
+               100 * share.checked_cases / share.cases, share.IsTooLow() ? "  below half" : "");
   }
 }
 

@@ -1,11 +1,12 @@
-// What every part of one simulated world shares: its time, what happens next, and its trace. One
-// world, one thread; nothing in it looks at the real one.
+// What every part of one simulated world shares: its time, what happens next, its trace, and the
+// rules that it has checked. One world, one thread; nothing in it looks at the real one.
 #pragma once
 
 #include <chrono>
 #include <utility>
 
 #include "base/time.h"
+#include "tests/simulator/checkers/rule_tally.h"
 #include "tests/simulator/event_queue.h"
 #include "tests/simulator/trace.h"
 
@@ -22,6 +23,7 @@ struct World {
   VirtualTime now;
   EventQueue queue;
   Trace trace;
+  RuleTally rules;
 };
 
 }  // namespace eddy::sim

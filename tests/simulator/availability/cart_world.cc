@@ -97,6 +97,8 @@ class CartWorld final : public Machines {
       for (const Cart& cart : carts_) CheckCart(cart);
       RunUntil("show the carts", [this] { return requests_.empty(); });
     }
+    world_.rules.ChecksData("carts keep the additions of every side");
+    report_.counters.merge(world_.rules.Counters());
     report_.seed = plan_.seed;
     report_.trace_hash = world_.trace.hash();
     report_.simulated = world_.now.time_since_epoch();

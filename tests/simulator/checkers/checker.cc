@@ -224,7 +224,9 @@ void Checker::Answered(uint64_t number, const wire::ClientReply& reply) {
   }
   const uint8_t owners = operation.kind == Kind::kGet ? operation.quorum.pr : operation.quorum.pw;
   // While lists change a reply counts where fewest are behind it.
-  const bool too_few = reply.primaries < owners && !MeetsMove(operation);
+  const bool too_few = owners > 0 &&
+                       world_->rules.Checks("pr and pw are met", !MeetsMove(operation)) &&
+                       reply.primaries < owners;
   if (too_few || reply.primaries > reply.answered) {
     return Fail(fmt::format("{}: {} of the {} that answered are primary replicas, where {} must be",
                             Name(number), reply.primaries, reply.answered, owners));

@@ -250,6 +250,10 @@ class Checker {
   bool MeetsMove(const Operation& operation) const;
   // How many owners are behind a reply, of those that it needs.
   uint8_t OwnersBehind(const Operation& operation, const wire::ClientReply& reply) const;
+  // Whether the operation, with so many primary replicas behind it, must know of the fact. It is a
+  // case of the rule if their quorums overlap when no disk is lost and no fallback node answers.
+  bool MustMeet(std::string_view rule, const Fact& fact, const Operation& operation,
+                uint8_t owners) const;
   bool ShowsAll(const Operation& operation) const;
   uint64_t LossesAt(KeyIndex key, NodeIndex node) const;
   uint64_t LossesOf(KeyIndex key, uint8_t n) const;

@@ -81,10 +81,7 @@ void Checker::CheckDeleted(uint64_t number, const Operation& operation,
   const Key& key = keys_[operation.key.value];
   const uint8_t owners = OwnersBehind(operation, reply);
   for (const Fact& fact : key.facts) {
-    const uint64_t strength = StrengthOf(operation.key, fact);
-    if (fact.at > operation.at || strength == 0 ||
-        strength + owners <= std::max(fact.n, operation.quorum.n))
-      continue;
+    if (!MustMeet("a delete removes what was acknowledged", fact, operation, owners)) continue;
     for (const lattice::Dot& dot : fact.shown) {
       const Write* const write = Find(operation.key, dot);
       if (write->replaced || key.reaped.Covers(dot) || write->expires_at <= Fastest(world_->now))
@@ -102,7 +99,11 @@ void Checker::CheckCopies(uint64_t number, const Operation& operation) {
                      storage::Durability::kSync;
   const bool may_be_gone =
       AllLossesOf(operation.key) != operation.all_losses || key.rots > 0 || !key.reaped.empty();
-  if (!copies_now_ || !syncs || may_be_gone || Moves(operation.key)) return;
+  if (!copies_now_ || !syncs) return;
+  if (!world_->rules.ChecksData("a put is on w machines and in w_zones zones",
+                                !may_be_gone && !Moves(operation.key))) {
+    return;
+  }
   std::vector<lattice::Dot> dots;
   for (const uint32_t index : operation.writes) dots.push_back(key.writes[index].dot);
   const Copies copies = copies_now_(operation.key, dots);
@@ -110,7 +111,9 @@ void Checker::CheckCopies(uint64_t number, const Operation& operation) {
   const Duration patience = std::min(plan_.node.stand_in_after, plan_.workload.deadline.least / 2);
   const bool has_not_waited = operation.attempts == 1 && world_->now - operation.time < patience;
   const bool needs_zones = BucketOf(operation.key).w_zones > 1 ||
-                           (operation.quorum.w > 1 && copies.all_zones_answer && has_not_waited);
+                           (operation.quorum.w > 1 && plan_.zones > 1 &&
+                            world_->rules.Checks("a put waits for a zone that answers",
+                                                 copies.all_zones_answer && has_not_waited));
   if (needs_zones && copies.zones_holding < 2) {
     Fail(fmt::format("{}: acknowledged when it was in one zone", Name(number)));
   }
@@ -126,10 +129,14 @@ bool Checker::ShowsAll(const Operation& operation) const {
 void Checker::ReadDone(uint64_t number, Operation* operation, const wire::ClientReply& reply) {
   const auto seen = TokenContext(operation->key, reply.context);
   if (!seen) return Fail(fmt::format("{}: a context that cannot be read", Name(number)));
-  if (seen->empty() && reply.primaries == 0 && !Moves(operation->key) && !MeetsMove(*operation)) {
+  if (seen->empty() &&
+      world_->rules.ChecksData("only a primary replica reports a key as absent",
+                               !Moves(operation->key) && !MeetsMove(*operation)) &&
+      reply.primaries == 0) {
     Fail(fmt::format("{}: reports the key as absent, and no primary replica has said so",
                      Name(number)));
   }
+  world_->rules.ChecksData("a read hides no value that its context covers");
   CheckShown(number, *operation, reply, *seen);
   CheckConcurrent(number, *operation, reply);
   if (ShowsAll(*operation)) {
@@ -252,6 +259,8 @@ void Checker::CheckLastWriter(uint64_t number, const Operation& operation,
 void Checker::CheckNotBehind(uint64_t number, const Operation& operation,
                              const wire::ClientReply& reply, const lattice::CausalContext& told) {
   const Key& key = keys_[operation.key.value];
+  if (!key.reapings.empty())
+    world_->rules.ChecksData("a value stays deleted without its tombstone");
   for (const wire::ShownSibling& sibling : reply.siblings) {
     for (const auto& [at, tombstone] : key.reapings) {
       if (at < operation.at && tombstone.Covers(sibling.dot)) {
@@ -260,14 +269,11 @@ void Checker::CheckNotBehind(uint64_t number, const Operation& operation,
       }
     }
   }
+  const uint8_t owners = OwnersBehind(operation, reply);
   lattice::CausalContext seen = told;
   seen.Join(key.reaped);
   for (const Fact& fact : key.facts) {
-    if (fact.at > operation.at) continue;
-    const uint64_t strength = StrengthOf(operation.key, fact);
-    if (strength == 0) continue;
-    const uint8_t owners = OwnersBehind(operation, reply);
-    if (strength + owners <= std::max(fact.n, operation.quorum.n)) continue;
+    if (!MustMeet("a read shows earlier writes and deletes", fact, operation, owners)) continue;
     if (!seen.Covers(fact.context)) {
       return Fail(fmt::format("{}: has seen {}, but {} was told {} before it began", Name(number),
                               Describe(seen), Name(fact.operation), Describe(fact.context)));
@@ -282,6 +288,15 @@ void Checker::CheckNotBehind(uint64_t number, const Operation& operation,
       }
     }
   }
+}
+
+bool Checker::MustMeet(std::string_view rule, const Fact& fact, const Operation& operation,
+                       uint8_t owners) const {
+  const uint8_t n = std::max(fact.n, operation.quorum.n);
+  const uint8_t asked = operation.kind == Kind::kGet ? operation.quorum.r : operation.quorum.w;
+  if (fact.at > operation.at || fact.strength + asked <= n) return false;
+  const uint64_t strength = StrengthOf(operation.key, fact);
+  return world_->rules.ChecksData(rule, strength > 0 && strength + owners > n);
 }
 
 uint8_t Checker::OwnersBehind(const Operation& operation, const wire::ClientReply& reply) const {

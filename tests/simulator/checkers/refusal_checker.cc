@@ -10,7 +10,7 @@
 
 namespace eddy::sim {
 
-RefusalChecker::RefusalChecker(const World* world, const Plan* plan,
+RefusalChecker::RefusalChecker(World* world, const Plan* plan,
                                std::function<void(std::string)> fail)
     : world_(*world), plan_(*plan), fail_(std::move(fail)) {}
 
@@ -20,10 +20,9 @@ void RefusalChecker::Submitted(const wire::ClientRequest& request) {
   if (put == nullptr || bucket == plan_.buckets.end()) return;
   const bool overwrites =
       put->context.empty() && bucket->properties.conflict == node::Conflict::kLastWriter;
-  if (overwrites || request.quorum.pw.value_or(bucket->properties.pw) > 0 ||
-      !plan_.machine_of.empty()) {
-    return;
-  }
+  const bool is_plain = !overwrites && request.quorum.pw.value_or(bucket->properties.pw) == 0 &&
+                        plan_.machine_of.empty();
+  if (!world_.rules.Checks("a put that w nodes have stored is acknowledged", is_plain)) return;
   submissions_.emplace(Hash64(put->value), Submission{.request = request.id, .at = world_.now});
 }
 

@@ -26,7 +26,7 @@ namespace eddy::sim {
 class RefusalChecker {
  public:
   // Borrows the world and the plan.
-  RefusalChecker(const World* world, const Plan* plan, std::function<void(std::string)> fail);
+  RefusalChecker(World* world, const Plan* plan, std::function<void(std::string)> fail);
 
   void Submitted(const wire::ClientRequest& request);
   // Requires that the coordinator knows of one live layout.
@@ -58,7 +58,7 @@ class RefusalChecker {
 
   void Check(NodeIndex coordinator, const Put& put, size_t others_needed);
 
-  const World& world_;
+  World& world_;
   const Plan& plan_;
   const std::function<void(std::string)> fail_;
   std::map<uint64_t, Submission> submissions_;  // by the hash of the value, which is unique

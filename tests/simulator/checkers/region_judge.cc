@@ -40,7 +40,7 @@ uint32_t NumberOfRegion(const ring::Layout::Region& region) {
 
 }  // namespace
 
-RegionJudge::RegionJudge(const World* world, const Plan* plan,
+RegionJudge::RegionJudge(World* world, const Plan* plan,
                          const std::vector<std::unique_ptr<SimNode>>* nodes)
     : world_(*world),
       plan_(*plan),
@@ -161,14 +161,17 @@ void RegionJudge::Answered(uint64_t ticket, const wire::ClientReply& reply) {
     // A lost region takes some with it, unless another one had to have them.
     const bool may_be_lost = regions_.change == Change::kLose && sum.bucket != kResidentBucket &&
                              sum.bucket != kTwoRegionsBucket;
-    if (!reply.error && !may_be_lost) sum.acknowledged.insert(asked.member);
+    if (!reply.error && world_.rules.ChecksData("regions: additions arrive", !may_be_lost)) {
+      sum.acknowledged.insert(asked.member);
+    }
     if (reply.error && reply.error->code != Code::kUnknownOutcome) sum.asked.extract(asked.member);
   }
   if (reply.error) return;
   if (asked.kind == Kind::kPut) PutAnswered(asked.index, reply);
   if (asked.kind == Kind::kReadBack) CheckReadBack(values_[asked.index], reply);
   if (asked.kind == Kind::kDelete) {
-    values_[asked.index].is_deleted = regions_.change != Change::kLose;
+    values_[asked.index].is_deleted =
+        world_.rules.ChecksData("regions: deletes arrive", regions_.change != Change::kLose);
   }
 }
 
@@ -285,7 +288,11 @@ void RegionJudge::CheckDeleted() {
   for (size_t tries = 0; tries < std::min(reaped_.size(), kRecentValues / 4); ++tries) {
     const size_t back = random_.Below(std::min(reaped_.size(), kRecentValues));
     const Value& value = values_[reaped_[reaped_.size() - 1 - back]];
-    for (NodeIndex node; value.dots.size() == 1 && node.value < plan_.nodes; ++node.value) {
+    if (!world_.rules.ChecksData("regions: a value stays deleted without its tombstone",
+                                 value.dots.size() == 1)) {
+      continue;
+    }
+    for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
       const SimNode& holder = *nodes_[node.value];
       const bool is_member = holder.layouts() != nullptr && RegionOf(node) != lost_ &&
                              holder.layouts()->newest().Find(holder.id()) != nullptr;
@@ -299,7 +306,11 @@ void RegionJudge::CheckDeleted() {
 std::string RegionJudge::Missing(const ring::Layout& layout,
                                  const node::BucketTable& buckets) const {
   for (const Value& value : values_) {
-    if (!value.acknowledged_at || (value.region == lost_ && !value.is_promised)) continue;
+    if (!value.acknowledged_at ||
+        !world_.rules.ChecksData("regions: puts arrive",
+                                 value.region != lost_ || value.is_promised)) {
+      continue;
+    }
     const node::RegionShares& named = buckets.Find(value.bucket).regions;
     for (const ring::Layout::Region& region : layout.regions()) {
       const uint32_t number = NumberOfRegion(region);

@@ -33,8 +33,7 @@ class RegionJudge {
   static constexpr std::string_view kResidentMark = "confidential";
 
   // Borrows all three.
-  RegionJudge(const World* world, const Plan* plan,
-              const std::vector<std::unique_ptr<SimNode>>* nodes);
+  RegionJudge(World* world, const Plan* plan, const std::vector<std::unique_ptr<SimNode>>* nodes);
 
   struct Ask {
     NodeIndex node;
@@ -114,7 +113,7 @@ class RegionJudge {
   size_t CopiesOf(const Value& value, uint32_t region) const;
   uint32_t RegionOf(NodeIndex node) const { return regions_.region_of[node.value]; }
 
-  const World& world_;
+  World& world_;
   const Plan& plan_;
   const RegionPlan& regions_;
   const std::vector<std::unique_ptr<SimNode>>& nodes_;

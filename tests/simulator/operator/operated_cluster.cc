@@ -42,6 +42,7 @@ Report OperatedCluster::TakeReport() {
   report_.trace_hash = world_.trace.hash();
   report_.simulated = world_.now.time_since_epoch();
   report_.messages = network_->delivered();
+  report_.counters.merge(world_.rules.Counters());
   return std::move(report_);
 }
 

@@ -57,6 +57,7 @@ class OperatedCluster final : public Machines {
   const Plan& plan() const { return plan_; }
   PlantedBug bug() const { return bug_; }
   Random& random() { return random_; }
+  RuleTally& rules() { return world_.rules; }
   std::vector<SimNode*> All() const;
   SimNode& NodeOf(NodeId id) { return At(IndexOf(id)); }
   const ring::Layout& newest() const { return newest_; }

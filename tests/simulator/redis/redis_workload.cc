@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <typeinfo>
 #include <utility>
 
 #include <fmt/core.h>
@@ -102,6 +103,18 @@ bool RedisWorkload::Finish() {
 void RedisWorkload::Check() {
   for (const auto& judge : judges_) judge->Check();
   stage_ = Stage::kFinished;
+}
+
+void RedisWorkload::CountCheckers(bool are_checked) {
+  // By its class, so that a new checker needs no entry in a list.
+  for (const auto& each : judges_) {
+    const RedisJudge& judge = *each;
+    // A mangled name ends with the length of the class's name, that name, and 'E'.
+    std::string_view name = typeid(judge).name();
+    name.remove_prefix(name.find_last_of("0123456789") + 1);
+    name.remove_suffix(1);
+    setting_.world->rules.ChecksData(fmt::format("Redis: {}", name), are_checked);
+  }
 }
 
 void RedisWorkload::ReadBack(RedisCommand read, std::function<void(const RedisValue&)> then) {

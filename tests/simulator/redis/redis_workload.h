@@ -39,6 +39,8 @@ class RedisWorkload final : RedisContext {
   bool Finish();
   // In its place, for a run that ends with its faults.
   void Check();
+  // Enters each checker of this run in the tally of rules.
+  void CountCheckers(bool are_checked);
   void Send(const Probe& probe);
 
   // kRedisStep, kRedisReplied.

@@ -178,6 +178,7 @@ Report RegionWorld::Run() {
   report.not_done = judge_.failed();
   report.faults = faults_.counts();
   if (tables_) report.counters = tables_->Counters();
+  report.counters.merge(world_.rules.Counters());
   for (const auto& node : nodes_) {
     for (const wire::Counter& each : node->Counters()) report.counters[each.name] += each.value;
   }

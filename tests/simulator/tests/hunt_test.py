@@ -35,6 +35,11 @@ class HuntTest(unittest.TestCase):
         violation, command = failures[0]
         self.assertIn(violation, simulate(*command.split()).stdout)
 
+    def test_prints_how_often_each_rule_was_checked(self):
+        hunt = simulate("--hunt", "1ms", "--jobs", "2", "--seeds", "1..9", "--focus", "none", "--seconds", "2")
+        self.assertRegex(hunt.stdout, r"(?m)^  a read shows earlier writes and deletes +2 +100 % +\d+ +\d+ %$")
+        self.assertRegex(hunt.stdout, r"(?m)^  Redis: QueueJudge +2 +100 % +2 +100 %$")
+
     def test_refuses_a_budget_without_a_unit(self):
         hunt = simulate("--hunt", "10")
         self.assertEqual(hunt.returncode, 2)

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/simulator/availability/availability_plan.h"
+#include "tests/simulator/checkers/rule_tally.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/tables/table_plan.h"
@@ -36,6 +37,17 @@ std::vector<uint64_t> Sweep(uint64_t first, uint64_t last) {
     if (IsSwept(run)) runs.push_back(run);
   }
   return runs;
+}
+
+void ExpectDataRulesChecked(const std::map<std::string, uint64_t>& counters) {
+  // The share of fewer runs says nothing.
+  constexpr uint64_t kRunsMin = 10;
+  const std::vector<RuleShare> shares = RuleSharesOf(counters);
+  EXPECT_FALSE(shares.empty());
+  for (const RuleShare& share : shares) {
+    EXPECT_FALSE(share.runs >= kRunsMin && share.IsTooLow())
+        << share.rule << ": checked in " << share.checked_runs << " of " << share.runs << " runs";
+  }
 }
 
 TEST(TenSeeds, OfEachModeKeepEveryPromise) {
@@ -102,6 +114,7 @@ TEST(Seeds, KeepEveryPromise) {
     for (size_t kind = 0; kind < kFaults; ++kind) sum.faults[kind] += report.faults[kind];
     for (const auto& [name, value] : report.counters) sum.counters[name] += value;
   }
+  ExpectDataRulesChecked(sum.counters);
   // Worlds in which nothing happens keep every promise, too.
   EXPECT_GT(sum.done, Share(100'000));
   EXPECT_GT(sum.unknown, Share(1'000));
@@ -135,6 +148,7 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
     ASSERT_EQ(report.violation, "") << "eddy-sim --operator --seed " << seed << " --trace";
     for (const auto& [name, value] : report.counters) sum[name] += value;
   }
+  ExpectDataRulesChecked(sum);
   for (const char* name :
        {"changes_that_waited", "cancellations", "verdicts_checked", "advice_followed",
         "writes_marked_lost", "orders_accepted", "series_of_losses"}) {
@@ -178,6 +192,7 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
     ASSERT_EQ(report.violation, "") << "eddy-sim --regions --seed " << seed << " --trace";
     for (const auto& [name, value] : report.counters) counters[name] += value;
   }
+  ExpectDataRulesChecked(counters);
   for (const char* name :
        {"parcel_records_received", "notes_taken_over", "outbox_overflows", "home_changes"}) {
     EXPECT_GT(counters[name], 0u) << name;
