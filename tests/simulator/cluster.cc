@@ -246,7 +246,7 @@ void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
     return;
   }
   if (SessionJudge::IsMine(ticket)) {
-    std::string wrong = sessions_.Answered(ticket, reply);
+    std::string wrong = sessions_.Answered(ticket, reply, &world_.rules);
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
     return;
   }
@@ -500,6 +500,8 @@ void Cluster::TakeDown(NodeIndex node, Fault how) {
     case Fault::kWipe:
       target.PowerLoss();
       checker_.DiskLost(node);
+      edits_.NoteLostDisk();
+      sessions_.NoteLostDisk();
       ProcessGone(node, true);
       return target.Rebirth(true);
     case Fault::kRollback:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,18 +57,22 @@ void Cluster::ClaimLock(uint64_t written) {
 
 NodeIndex Cluster::FirstOwnerOf(const std::string& key) const {
   SimKey named{.key = {}, .encoded = key, .walk = {}};
-  PutOnRing(&named, layout_);
+  const ring::Layout* const newest = NewestLayout();
+  PutOnRing(&named, newest != nullptr ? *newest : layout_);
   return named.walk.front();
 }
 
 void Cluster::EditAnswered(uint64_t ticket, const wire::ClientReply& reply) {
   const std::string member(edits_.Answered(ticket, reply, world_.now));
   if (member.empty() || !world_.rules.ChecksData("an added member is on two nodes",
-                                                 !plan_.MembersChange() && KeptAllDisks())) {
+                                                 !edits_.WasAskedBeforeLoss(ticket))) {
     return;
   }
-  std::vector<NodeId> owners;
-  for (const auto& node : nodes_) owners.push_back(node->id());
+  std::set<NodeId> ever_members;
+  for (const auto& [version, layout] : layouts_) {
+    for (const ring::Member& each : layout.members()) ever_members.insert(each.id);
+  }
+  const std::vector<NodeId> owners(ever_members.begin(), ever_members.end());
   const auto is_it = [&](const lattice::Sibling& sibling) {
     return (types::IsElement(sibling) || types::IsBlind(sibling)) &&
            sibling.field.substr(1) == member;
@@ -130,9 +135,8 @@ void Cluster::CheckEdits() {
   if (!plan_.edits || !edits_.watches()) return;
   RuleTally& rules = world_.rules;
   const bool is_kept = rules.ChecksData("counters and sets are kept", KeptAllWrites());
-  if (plan_.seed % 3 != 0 &&
-      rules.ChecksData("strict increments and SETNX see earlier writes",
-                       is_kept && edits_.strict()) &&
+  if (edits_.strict() &&
+      rules.ChecksData("strict increments and SETNX see earlier writes", is_kept) &&
       !locks_.wrong().empty()) {
     return checker_.Fail(locks_.wrong());
   }
@@ -142,10 +146,6 @@ void Cluster::CheckEdits() {
                          [&](const std::string& key) { return Joined(key); });
   const std::string wrong = edits_.Check(records, is_kept);
   if (!wrong.empty()) checker_.Fail(wrong);
-}
-
-bool Cluster::KeptAllDisks() const {
-  return KeptAllWrites() && faults_->counts()[static_cast<size_t>(Fault::kWipe)] == 0;
 }
 
 bool Cluster::KeptAllWrites() const {

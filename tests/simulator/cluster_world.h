@@ -126,7 +126,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskEdits();
   void RaceForLock();
   void ClaimLock(uint64_t written);
-  // In a run whose members stay.
+  // By the newest layout.
   NodeIndex FirstOwnerOf(const std::string& key) const;
   // False: nothing is left to ask.
   bool AskForCount();
@@ -143,9 +143,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   void AskTransaction(TransactionJudge::Ask&& ask);
   void ReadAfterTransactions();
   void CheckTransactions();
-  // No disk was lost or put back. Corruption strikes only the keys of `checker_`.
-  bool KeptAllDisks() const;
-  // At most one disk was lost, so every write with two copies has kept one.
+  // At most one disk was lost, so every write with two copies has kept one. Corruption strikes only
+  // the keys of `checker_`.
   bool KeptAllWrites() const;
   // Whether the violations of Redis clients, tables and restores count. A plan with tables loses no
   // more disks than they must survive.

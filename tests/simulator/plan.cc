@@ -6,7 +6,6 @@
 
 #include "base/random.h"
 #include "tests/simulator/availability/availability_plan.h"
-#include "tests/simulator/checkers/session_judge.h"
 #include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
@@ -519,7 +518,6 @@ Plan DrawPlan(const PlanOptions& options) {
     if (options.without[kind]) plan.faults.every[kind].reset();
   }
   plan.sessions = plan.focus.empty() && Random(options.seed ^ 0x73657373).Chance(1, 2) &&
-                  SessionJudge::MayWatch(plan) &&
                   !plan.faults.every[static_cast<size_t>(Fault::kRollback)];
   if (options.tables) AddTables(options, &plan);
   // Limits that only large databases reach.

@@ -50,7 +50,7 @@ bool IsCalm(const Plan& plan) {
 EditJudge::EditJudge(const Plan& plan)
     : calm_(IsCalm(plan)),
       remembers_(plan.node.recent_requests_max == node::NodeOptions().recent_requests_max),
-      strict_(plan.seed % 3 != 0 && !plan.MembersChange() && !plan.replicas_change),
+      strict_(plan.seed % 3 != 0),
       crowded_(plan.seed % 7 < 4),
       type_(kCollections[plan.seed % kCollections.size()]),
       random_(plan.seed ^ 0x65646974) {

@@ -2,7 +2,7 @@
 // that are added to one set, and transfers between two accounts, through any node. In the end
 // nothing may be lost that was acknowledged, and nothing counted that was not asked for. While all
 // is well the increments have one order, as in Redis, and one that is sent twice counts once.
-// Without stand-ins, whatever breaks, each counts all that were acknowledged before it.
+// Without stand-ins, whatever breaks or moves, each counts all that were acknowledged before it.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +35,7 @@ class EditJudge {
   bool watches() const { return !bucket_.empty(); }
   // Whether nothing will go wrong in this run, so that order is demanded too.
   bool calm() const { return calm_; }
-  // Whether keys keep their owners, and nobody stands in for those of some.
+  // Whether increments take no fallback nodes.
   bool strict() const { return strict_; }
   // That bucket; empty: there is none.
   const std::string& bucket() const { return bucket_; }
@@ -60,6 +60,8 @@ class EditJudge {
   void Refused(uint64_t ticket) { edits_.erase(ticket); }
   // The member whose addition to a set is acknowledged by this; empty: none.
   std::string_view Answered(uint64_t ticket, const wire::ClientReply& reply, VirtualTime now);
+  void NoteLostDisk() { first_after_loss_ = next_; }
+  bool WasAskedBeforeLoss(uint64_t ticket) const { return (ticket & ~kAgain) < first_after_loss_; }
   // The record keys under which it may lie.
   std::vector<std::string> PlacesOf(std::string_view member) const;
 
@@ -110,6 +112,7 @@ class EditJudge {
   PendingJudge pending_;  // of that stream
   Random random_;
   uint64_t next_ = kTickets;
+  uint64_t first_after_loss_ = kTickets;
   std::map<uint64_t, Edit> edits_;  // by ticket
 };
 

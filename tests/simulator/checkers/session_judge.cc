@@ -13,9 +13,8 @@ SessionJudge::SessionJudge(const Plan& plan) : random_(plan.seed ^ 0x73657373) {
   for (Session& session : sessions_) BeginAnew(&session);
 }
 
-bool SessionJudge::MayWatch(const Plan& plan) {
-  return !plan.faults.every[static_cast<size_t>(Fault::kWipe)] &&
-         !plan.faults.every[static_cast<size_t>(Fault::kRot)];
+void SessionJudge::NoteLostDisk() {
+  for (Session& session : sessions_) BeginAnew(&session);
 }
 
 void SessionJudge::BeginAnew(Session* session) {
@@ -56,7 +55,8 @@ void SessionJudge::Refused(uint64_t ticket) {
   if (Session* const session = Find(ticket)) session->ticket = 0;
 }
 
-std::string SessionJudge::Answered(uint64_t ticket, const wire::ClientReply& reply) {
+std::string SessionJudge::Answered(uint64_t ticket, const wire::ClientReply& reply,
+                                   RuleTally* rules) {
   Session* const session = Find(ticket);
   if (session == nullptr) return {};
   session->ticket = 0;
@@ -72,6 +72,7 @@ std::string SessionJudge::Answered(uint64_t ticket, const wire::ClientReply& rep
     session->written = session->writes;
     return {};
   }
+  rules->ChecksData("a session reads its last write");
   const std::string shown = reply.siblings.empty() ? "0" : reply.siblings.front().value;
   if (reply.siblings.size() <= 1 && shown == std::to_string(session->written)) return {};
   return fmt::format("a session has written {} to s{}, and reads {}{}", session->written,

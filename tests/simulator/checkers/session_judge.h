@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "tests/simulator/checkers/rule_tally.h"
 #include "tests/simulator/clock.h"
 #include "tests/simulator/plan.h"
 #include "wire/client_message.h"
@@ -23,8 +24,6 @@ class SessionJudge {
  public:
   explicit SessionJudge(const Plan& plan);
 
-  // Not where one of so few copies may be lost.
-  static bool MayWatch(const Plan& plan);
   static bool IsMine(uint64_t ticket) { return (ticket & kTickets) != 0 && ticket < 2 * kTickets; }
 
   struct Ask {
@@ -36,7 +35,9 @@ class SessionJudge {
   // Nobody has taken it.
   void Refused(uint64_t ticket);
   // What is wrong with that; empty: nothing.
-  std::string Answered(uint64_t ticket, const wire::ClientReply& reply);
+  std::string Answered(uint64_t ticket, const wire::ClientReply& reply, RuleTally* rules);
+  // It may have had the only copy of a write, so all sessions begin anew, with other keys.
+  void NoteLostDisk();
 
  private:
   static constexpr uint64_t kTickets = uint64_t{1} << 59;
