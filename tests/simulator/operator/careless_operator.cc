@@ -78,7 +78,7 @@ void CarelessOperator::Begin() {
                           [&] { return asked->settings().version() > 0 && IsSettled(); })) {
     cluster_.Wrong("the buckets were not created");
   }
-  checks_.Write();
+  checks_.keys().Write();
 }
 
 void CarelessOperator::RunIncident() {
@@ -91,7 +91,7 @@ void CarelessOperator::RunIncident() {
   } else {
     ChangeFaults();
     if (random().Chance(3, 4)) AwaitNotice();
-    checks_.Write();
+    checks_.keys().Write();
     const auto before = checks_.Predict();
     const uint64_t removals = checks_.forced_removals();
     GiveOrder();
@@ -100,7 +100,7 @@ void CarelessOperator::RunIncident() {
   }
   if (CanAct() && random().Chance(1, 2)) Cancel();
   if (random().Chance(1, 2)) checks_.CheckVerdict();
-  checks_.Write();
+  checks_.keys().Write();
   if (CanAct()) FollowAdvice();
 }
 
@@ -140,7 +140,7 @@ void CarelessOperator::LoseNodesDuringTransfers() {
   for (uint64_t left = random().Between(4, 5); left > 0 && CanAct(); --left) {
     const NodeId lost = victim->id();
     cluster_.Pass(seconds(1));
-    checks_.Write();
+    checks_.keys().Write();
     const Json removal = Removals({victim->name()});
     const auto is_removed = [&] { return cluster_.newest().Find(lost) == nullptr; };
     Command(AnyMember(), "cluster.order", removal);
@@ -166,7 +166,7 @@ void CarelessOperator::LoseUpToDateReplicas(SimNode* behind) {
   }
   for (SimNode* node : absent) cluster_.Kill(node);
   cluster_.Pass(seconds(1));
-  checks_.Write();
+  checks_.keys().Write();
   for (SimNode* node : absent) cluster_.Start(node);
   others.resize(std::min<size_t>(others.size(), cluster_.plan().regions ? 3 : 2));
   for (SimNode* node : others) Lose(node);
@@ -349,7 +349,7 @@ void CarelessOperator::Recover() {
     if (problems.empty() && IsSettled()) {
       checks_.CheckOrders();
       checks_.CheckVerdict();
-      return checks_.ReadBack();
+      return checks_.keys().ReadBack();
     }
     if (round % 8 == 7) Command(AnyMember(), "cluster.cancel");
   }

@@ -45,7 +45,7 @@ void RunRoundOfStates(CarelessOperator* person) {
   if (person->random().Chance(1, 2)) {
     DrawMemberStates(person, 12);
     cluster.Pass(milliseconds(100));
-    person->checks().Write();
+    person->checks().keys().Write();
   }
   GiveSomeOrders(person);
   if (!person->CanAct()) return;

@@ -28,6 +28,7 @@ class OperatedCluster final : public Machines {
   struct Observer {
     std::function<void(const ring::Layout& before, const ring::Layout& after)> layout;
     std::function<void(const cluster::Settings&)> settings;
+    std::function<void(std::string_view key)> reaped;
   };
 
   OperatedCluster(Plan plan, const RunOptions& options);
@@ -77,7 +78,7 @@ class OperatedCluster final : public Machines {
   // SimNodeListener.
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex, const AppliedWrite&) override {}
-  void Reaped(NodeIndex, std::string_view, std::string_view) override {}
+  void Reaped(NodeIndex, std::string_view key, std::string_view) override { observer_.reaped(key); }
   void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
   void Learnt(NodeIndex at, const cluster::Settings& settings) override;
   void Stopped(NodeIndex, bool) override {}

@@ -15,10 +15,6 @@ namespace eddy::sim {
 
 namespace {
 
-bool IsEventualBucket(const std::string& bucket) {
-  return std::ranges::count(kEventualBuckets, bucket) > 0;
-}
-
 // As if the operator could not dial this member.
 void HideMember(size_t index, PlantedBug bug, std::vector<insight::NodeFacts>* facts) {
   insight::NodeFacts& hidden = (*facts)[index];
@@ -34,9 +30,10 @@ void HideMember(size_t index, PlantedBug bug, std::vector<insight::NodeFacts>* f
 
 }  // namespace
 
-OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster) {
+OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster), keys_(cluster) {
   cluster_.Observe({.layout = std::bind_front(&OperatorChecks::NoteLayout, this),
-                    .settings = std::bind_front(&OperatorChecks::NoteSettings, this)});
+                    .settings = std::bind_front(&OperatorChecks::NoteSettings, this),
+                    .reaped = std::bind_front(&OperatedKeys::NoteReaped, &keys_)});
 }
 
 void OperatorChecks::NoteWeakQuorums(const ring::Layout& layout) {
@@ -74,7 +71,7 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
     }
     if (after.FindRegion(member.region) != nullptr) continue;
     // Eventual buckets are copied between regions in the background.
-    for (Written& write : written_) write.is_excused |= IsEventualBucket(write.bucket);
+    keys_.Excuse(&OperatedKeys::Key::IsEventual);
   }
 }
 
@@ -85,7 +82,7 @@ void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
       !zones.empty() && zones.back().layout > noted_layout_) {
     noted_layout_ = zones.back().layout;
     if (forced_removals_ == 0) cluster_.Wrong("marks: a zone is noted, and no member was given up");
-    for (Written& write : written_) write.is_excused |= write.is_in_one_zone;
+    keys_.Excuse(&OperatedKeys::Key::is_in_one_zone);
   }
   if (const auto* const carts = settings.Find(server::SettingOfBucket("carts")))
     has_had_one_copy_ |= OperatedCluster::Json::parse(carts->text).value("n", 0) == 1;
@@ -97,12 +94,10 @@ void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
       forced_removals_ == 1 || (removed_zones_.size() == 1 && !has_had_one_zone_);
   if (is_one_failure && !has_had_one_copy_ && lost.Contains("carts"))
     cluster_.Wrong("marks: the loss of one machine or zone has marked a bucket with w = 2");
-  for (Written& write : written_) {
-    if (write.is_excused || !lost.Of(write.bucket).Contains(ring::TokenOf(write.bucket, write.key)))
-      continue;
-    write.is_excused = true;
-    cluster_.Count("writes_marked_lost");
-  }
+  const auto is_marked = [&](const OperatedKeys::Key& key) {
+    return lost.Of(key.bucket).Contains(ring::TokenOf(key.bucket, key.name));
+  };
+  if (keys_.Excuse(is_marked) > 0) cluster_.Count("writes_marked_lost");
 }
 
 void OperatorChecks::NoteAcceptedOrders(const SimNode& asked) {
@@ -145,82 +140,6 @@ void OperatorChecks::CheckOrders() {
                                         each.order.text, node->name()));
     }
   }
-}
-
-wire::ClientRequest OperatorChecks::NewWrite(const std::string& bucket,
-                                             std::optional<uint32_t> partition) {
-  for (;;) {
-    std::string key = fmt::format("k{}", ++keys_);
-    if (partition && cluster_.newest().PartitionOf(ring::TokenOf(bucket, key)).value != *partition)
-      continue;
-    return {.bucket = bucket, .key = std::move(key), .action = wire::PutAction{.value = "v"}};
-  }
-}
-
-std::vector<wire::ClientReply> OperatorChecks::Send(
-    const std::vector<OperatedCluster::Request>& requests) {
-  // Before they are sent, because a mark may come before the reply.
-  const size_t first = written_.size();
-  for (const auto& [node, request] : requests) written_.push_back({request.bucket, request.key});
-  std::vector<wire::ClientReply> replies = cluster_.Ask(requests);
-  const auto writes_alone = [](const SimNode* member) {
-    return std::ranges::any_of(member->Counters(), [](const wire::Counter& counter) {
-      return counter.name == "writes_in_one_zone" && counter.value > 0;
-    });
-  };
-  const bool is_in_one_zone = std::ranges::any_of(cluster_.Members(), writes_alone);
-  for (size_t i = 0; i < replies.size(); ++i) {
-    written_[first + i].is_in_one_zone = is_in_one_zone;
-    written_[first + i].is_excused |= replies[i].error || !requests[i].second.IsWrite();
-  }
-  std::erase_if(written_, [](const Written& write) { return write.is_excused; });
-  return replies;
-}
-
-void OperatorChecks::Write() {
-  const std::vector<SimNode*> members = cluster_.Members();
-  if (members.empty()) return;
-  std::vector<OperatedCluster::Request> requests;
-  for (const char* bucket : kOperatedBuckets) {
-    SimNode* const node = members[cluster_.random().Below(members.size())];
-    requests.emplace_back(node, NewWrite(bucket));
-  }
-  Send(requests);
-}
-
-std::vector<std::pair<std::string, std::string>> OperatorChecks::PromisedEventualWrites() const {
-  std::vector<std::pair<std::string, std::string>> writes;
-  for (const Written& write : written_) {
-    if (IsEventualBucket(write.bucket) && !write.is_excused && !write.is_in_one_zone)
-      writes.emplace_back(write.bucket, write.key);
-  }
-  return writes;
-}
-
-void OperatorChecks::ReadBack() {
-  // Hints and other regions may still have writes to deliver.
-  constexpr int kRoundsMax = 15;
-  std::string last;
-  for (int round = 0; round < kRoundsMax; ++round) {
-    std::erase_if(written_, [](const Written& write) { return write.is_excused; });
-    last.clear();
-    for (Written& write : written_) {
-      const wire::ClientRequest read{
-          .bucket = write.bucket, .key = write.key, .action = wire::GetAction{}};
-      const wire::ClientReply reply = cluster_.Ask({{cluster_.Members().front(), read}}).front();
-      write.is_excused = !reply.siblings.empty();
-      if (write.is_excused) continue;
-      last = fmt::format(
-          "marks: {}/{} was acknowledged and is not marked as lost, but reading it gives: {}",
-          write.bucket, write.key, reply.error ? reply.error->text : "no value");
-      const bool may_lag =
-          write.bucket == "carts" || (write.bucket == "strict" && cluster_.plan().regions);
-      if (!may_lag) return cluster_.Wrong(last);
-    }
-    if (last.empty()) return;
-    cluster_.Pass(std::chrono::seconds(2));
-  }
-  cluster_.Wrong(last);
 }
 
 std::optional<std::string> OperatorChecks::CommonState() const {
@@ -274,11 +193,12 @@ void OperatorChecks::CheckVerdict() {
     for (SimNode* node : cluster_.Members()) {
       for (const bool reads : {false, true}) {
         requests.emplace_back(
-            node, NewWrite(bucket, services.size() > 1 ? std::optional(partition) : std::nullopt));
+            node,
+            keys_.NewWrite(bucket, services.size() > 1 ? std::optional(partition) : std::nullopt));
         if (reads) requests.back().second.action = wire::GetAction{};
       }
     }
-    const std::vector<wire::ClientReply> replies = Send(requests);
+    const std::vector<wire::ClientReply> replies = keys_.Send(requests);
     if (!state || state != CommonState()) return;
     for (const bool reads : {false, true}) {
       std::string error;

@@ -1,25 +1,19 @@
-// The clients and checkers of tests/simulator/operator/operator_world.h, which lists the rules.
+// The checkers of tests/simulator/operator/operator_world.h, which lists the rules.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "server/insight/verdict/bucket_health.h"
 #include "tests/simulator/operator/operated_cluster.h"
+#include "tests/simulator/operator/operated_keys.h"
 
 namespace eddy::sim {
-
-// With fallback nodes, without them, linearizable, and with a replicated log.
-inline constexpr std::array<const char*, 4> kOperatedBuckets = {"carts", "strict", "locks",
-                                                                "redis:1"};
-inline constexpr std::array<const char*, 2> kEventualBuckets = {"carts", "strict"};
 
 class OperatorChecks {
  public:
@@ -28,16 +22,7 @@ class OperatorChecks {
 
   explicit OperatorChecks(OperatedCluster* cluster);
 
-  // One new key in each bucket.
-  void Write();
-  // A put of a new key.
-  wire::ClientRequest NewWrite(const std::string& bucket, std::optional<uint32_t> partition = {});
-  // ReadBack expects the writes that are acknowledged.
-  std::vector<wire::ClientReply> Send(const std::vector<OperatedCluster::Request>& requests);
-  // The buckets and keys of the writes to kEventualBuckets that must not be lost without a mark.
-  std::vector<std::pair<std::string, std::string>> PromisedEventualWrites() const;
-  // Requires a healthy cluster.
-  void ReadBack();
+  OperatedKeys& keys() { return keys_; }
   void CheckVerdict();
   // Call it right after that node has answered a command.
   void NoteAcceptedOrders(const SimNode& asked);
@@ -54,13 +39,6 @@ class OperatorChecks {
   uint64_t forced_removals() const { return forced_removals_; }
 
  private:
-  struct Written {
-    std::string bucket;
-    std::string key;
-    bool is_excused = false;
-    bool is_in_one_zone = false;  // perhaps: some node has acknowledged such a write
-  };
-
   struct Accepted {
     cluster::AcceptedOrder order;
     std::set<NodeId> witnesses;  // they have stored it
@@ -73,9 +51,8 @@ class OperatorChecks {
   void NoteSettings(const cluster::Settings& settings);
 
   OperatedCluster& cluster_;
-  std::vector<Written> written_;
+  OperatedKeys keys_;
   std::map<cluster::OrderId, Accepted> accepted_;
-  uint64_t keys_ = 0;
   uint64_t forced_removals_ = 0;
   std::set<std::string> removed_zones_;  // of those members
   // Whether a write to "carts" may ever have been promised only one machine, or one zone.

@@ -34,7 +34,10 @@ Plan DrawOperatorPlan(const PlanOptions& options) {
   plan.joining = Plan::Joining::kWaiting;
   plan.zones = random.Chance(1, 2) ? 1 : 3;
   plan.node.partition_bits = plan.partition_bits = 2;
-  plan.node.reap_after = plan.node.tree_age_max = Duration{};
+  plan.node.tree_age_max = Duration{};
+  // Otherwise the tombstones stay, and must survive the moves like values.
+  plan.node.reap_after =
+      random.Chance(1, 2) ? milliseconds(random.Between(200, 2'000)) : Duration{};
   plan.network.delay = {std::chrono::microseconds(100), milliseconds(2)};
   plan.network.stall_before_reset = {seconds(1), seconds(2)};
   plan.network.reconnect = {milliseconds(100), milliseconds(500)};

@@ -2,8 +2,9 @@
 // while nodes are down, full, cut off or lost. The commands run eddyd's own admin calls. In the end
 // the operator repairs what can be repaired, and follows the advice of `doctor`. The rules:
 //
-//   marks     every acknowledged write is read in the end, unless it was marked as lost;
-//             one lost machine or zone marks no bucket whose writes have two copies
+//   marks     every acknowledged put, overwrite and delete shows in the end, unless it was marked
+//             as lost; one lost machine or zone marks no bucket whose writes have two copies
+//   deleted   tombstones are removed in the end, and their values never return, even after a mark
 //   service   no change makes requests fail that succeeded before it
 //   handover  a member that answers is removed only after it has handed over its data
 //   cancel    a cancellation leaves no change waiting, and gives the former service back

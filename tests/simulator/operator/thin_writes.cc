@@ -9,7 +9,6 @@
 
 #include <fmt/core.h>
 
-#include "storage/records/key.h"
 #include "tests/simulator/operator/sim_admin.h"
 
 namespace eddy::sim {
@@ -73,10 +72,14 @@ class ThinWrites {
     for (uint32_t partition = 0; partition < cluster_.newest().partition_count(); ++partition) {
       for (const char* bucket : kEventualBuckets) {
         SimNode* const node = person_.Pick(writers_);
-        requests.emplace_back(node, person_.checks().NewWrite(bucket, partition));
+        requests.emplace_back(node, person_.checks().keys().NewWrite(bucket, partition));
       }
     }
-    person_.checks().Send(requests);
+    for (const char* bucket : kEventualBuckets) {
+      auto request = person_.checks().keys().Rewrite(bucket);
+      if (request) requests.emplace_back(person_.Pick(writers_), *std::move(request));
+    }
+    person_.checks().keys().Send(requests);
   }
 
   void TakeStep() {
@@ -113,23 +116,23 @@ class ThinWrites {
 
   bool LoseUnmarkedWrite() {
     if (!person_.CanAct()) return false;
-    for (const auto& [bucket, key] : person_.checks().PromisedEventualWrites()) {
-      if (LoseIfUnmarked(bucket, key)) return true;
+    for (const auto& [encoded, key] : person_.checks().keys().PromisedEventualKeys()) {
+      if (LoseIfUnmarked(encoded, key)) return true;
     }
     return false;
   }
 
-  bool LoseIfUnmarked(const std::string& bucket, const std::string& key) {
+  bool LoseIfUnmarked(const std::string& encoded, const OperatedKeys::Key& key) {
+    const std::string& bucket = key.bucket;
     const ring::Layout& layout = cluster_.newest();
-    const ring::Token token = ring::TokenOf(bucket, key);
-    const std::string encoded = storage::EncodeKey({token.value, bucket, key});
+    const ring::Token token = ring::TokenOf(bucket, key.name);
     std::vector<NodeId> hint_owners;
     for (const SimNode* node : cluster_.All()) hint_owners.push_back(node->id());
     std::vector<NodeId> gone;  // the holders, and the members that are destroyed already
     const SimNode* survivor = nullptr;
     for (const ring::Member& member : layout.members()) {
       const SimNode& node = cluster_.NodeOf(member.id);
-      if (cluster_.IsDestroyed(node) || !node.Kept(encoded, hint_owners).siblings().empty()) {
+      if (cluster_.IsDestroyed(node) || key.IsLastIn(node.Kept(encoded, hint_owners))) {
         gone.push_back(member.id);
       } else if (member.weight > 0 && node.layouts() != nullptr &&
                  node.layouts()->newest() == layout) {

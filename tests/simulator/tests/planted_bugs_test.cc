@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -97,9 +98,28 @@ TEST(PlantedBugs, AnOverflowAtAFallbackNodeFindsAFalseLag) {
 TEST(PlantedBugs, LossesDuringTransfersFindALimitOnTheLiveLayouts) {
   RunOptions options;
   options.plan.has_operator = true;
-  options.plan.seed = 8;
   options.bug = PlantedBug::kFourLayoutsOnly;
-  EXPECT_TRUE(RunWorld(options).violation.starts_with("settles: "));
+  bool found = false;
+  // Most of these seeds have a large ring.
+  for (options.plan.seed = 8; options.plan.seed <= 400 && !found; options.plan.seed += 8) {
+    found = RunWorld(options).violation.starts_with("settles: ");
+  }
+  EXPECT_TRUE(found);
+}
+
+TEST(PlantedBugs, TheOperatorsClientsFindRevivedValuesAndTombstonesThatStay) {
+  for (const auto& [bug, violation] : {std::pair(PlantedBug::kPutSeesNothing, "the former value"),
+                                       std::pair(PlantedBug::kDeleteErases, "the delete of"),
+                                       std::pair(PlantedBug::kReapNever, "tombstones are left")}) {
+    RunOptions options;
+    options.plan.has_operator = true;
+    options.bug = bug;
+    bool found = false;
+    for (options.plan.seed = 1; options.plan.seed <= 50 && !found; ++options.plan.seed) {
+      found = RunWorld(options).violation.contains(violation);
+    }
+    EXPECT_TRUE(found) << violation;
+  }
 }
 
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
