@@ -208,7 +208,11 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
       .is_seed = setting_.index.value < setting_.plan->founders,
       .auto_join = setting_.plan->joining != Plan::Joining::kOrdered && !waits_,
       .partition_bits = setting_.plan->partition_bits};
-  for (uint32_t i = 0; i < setting_.plan->founders; ++i) {
+  // Seeds that have all been replaced and emptied would found a second cluster, so an operator
+  // keeps the first seed's list up to date.
+  const bool knows_later_nodes = options.founder && births_ > 0;
+  const uint32_t seeds = knows_later_nodes ? setting_.plan->nodes : setting_.plan->founders;
+  for (uint32_t i = 0; i < seeds; ++i) {
     if (i != setting_.index.value)
       options.seeds.push_back(MemberName(*setting_.plan, i, setting_.bug));
   }
