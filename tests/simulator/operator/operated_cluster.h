@@ -28,6 +28,7 @@ class OperatedCluster final : public Machines {
   struct Observer {
     std::function<void(const ring::Layout& before, const ring::Layout& after)> layout;
     std::function<void(const cluster::Settings&)> settings;
+    std::function<void(std::string_view key)> reaped;
   };
 
   OperatedCluster(Plan plan, const RunOptions& options);
@@ -57,6 +58,7 @@ class OperatedCluster final : public Machines {
   const Plan& plan() const { return plan_; }
   PlantedBug bug() const { return bug_; }
   Random& random() { return random_; }
+  RuleTally& rules() { return world_.rules; }
   std::vector<SimNode*> All() const;
   SimNode& NodeOf(NodeId id) { return At(IndexOf(id)); }
   const ring::Layout& newest() const { return newest_; }
@@ -76,7 +78,7 @@ class OperatedCluster final : public Machines {
   // SimNodeListener.
   void Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) override;
   void Applied(NodeIndex, const AppliedWrite&) override {}
-  void Reaped(NodeIndex, std::string_view, std::string_view) override {}
+  void Reaped(NodeIndex, std::string_view key, std::string_view) override { observer_.reaped(key); }
   void Learnt(NodeIndex at, const ring::LayoutHistory& layouts) override;
   void Learnt(NodeIndex at, const cluster::Settings& settings) override;
   void Stopped(NodeIndex, bool) override {}
