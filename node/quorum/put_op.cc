@@ -65,6 +65,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
   if (auto* const removal = std::get_if<Delete>(&payload)) {
     context.counters.Add(Count::kDeletes);
     kind_ = Kind::kDelete;
+    has_seen_nothing_ = removal->verb.seen && removal->verb.seen->empty();
     if (!removal->verb.seen && !coordination_.linearizable()) {
       rounds_.Begin(removal->newest);
       AlsoConsultReadQuorum(&coordination_);
@@ -382,7 +383,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   // The store has left a collection to the key's leader (storage::DeleteVerb).
-  if (kind_ == Kind::kDelete &&
+  if (kind_ == Kind::kDelete && !has_seen_nothing_ &&
       (storage::HasChunks(record_) || (rounds_.in_first() && storage::SiblingsIn(record_) > 0))) {
     // The leader may find nothing left to change in this record, and then sends it to nobody.
     for (const PeerIndex& peer : placement().replicas) {

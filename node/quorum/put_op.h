@@ -244,8 +244,9 @@ class PutOp {
   std::string shown_context_;  // or what its command answers
   Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
-  bool grows_ = false;    // a full disk refuses it
-  lattice::Dot retried_;  // the dot of the earlier try
+  bool grows_ = false;             // a full disk refuses it
+  bool has_seen_nothing_ = false;  // of a delete: its context is that of an absent key
+  lattice::Dot retried_;           // the dot of the earlier try
   OverwriteRounds rounds_;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,

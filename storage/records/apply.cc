@@ -143,6 +143,7 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
 }
 
 Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view stored) {
+  if (remove.seen && remove.seen->empty() && !stored.empty()) return std::string(stored);
   Result<Record> record = remove.seen.has_value() ? DecodeRecord(stored) : DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
   const lattice::CausalContext& seen = remove.seen.has_value() ? *remove.seen : record->context();

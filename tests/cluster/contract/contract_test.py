@@ -57,6 +57,11 @@ class DataTest(unittest.TestCase):
         do("delete", bucket="py", key="late", context=context)
         do("batch", bucket="py", operations=[{"op": "delete", "key": "late", "context": context}])
         self.assertEqual(read("late"), ["unseen"])
+        context = do("get", bucket="py", key="late set").context
+        for first in range(0, 1000, 250):
+            do("command", bucket="py", key="late set", words=["SADD", *map(str, range(first, first + 250))])
+        do("delete", bucket="py", key="late set", context=context)
+        self.assertEqual(do("command", bucket="py", key="late set", words=["SCARD"]).answer, 1000)
 
     def test_a_conditional_write_returns_its_version_and_its_context(self):
         for bucket in ("py", "bank"):
