@@ -23,7 +23,7 @@ eddy_library(eddy_sim
           scenario_runner/scenario_run.cc scenario_runner/scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc
           node/sim_node.cc node/sim_node_bugs.cc node/sim_node_disk.cc node/sim_node_store.cc trace.cc checkers/transaction_judge.cc
           checkers/pending_judge.cc
-          checkers/hint_checker.cc checkers/refusal_checker.cc checkers/rule_tally.cc
+          checkers/copy_checker.cc checkers/hint_checker.cc checkers/refusal_checker.cc checkers/rule_tally.cc
           checkers/redis/batch_judge.cc checkers/redis/counter_judge.cc checkers/redis/feed_judge.cc checkers/redis/job_judge.cc
           checkers/redis/overwrite_judge.cc checkers/redis/pipeline_judge.cc
           checkers/redis/later_change_judge.cc checkers/redis/slot_judge.cc

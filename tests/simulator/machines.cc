@@ -128,13 +128,15 @@ Machines::Machines(Plan plan, PlantedBug bug, Trace::Listener listener)
       random_(~plan_.seed),
       layout_(MakeLayout(plan_, bug)),
       buckets_(MakeBuckets(plan_)),
-      bug_(bug) {
+      bug_(bug),
+      copies_(&world_, &plan_, &nodes_, [this](std::string what) { Wrong(std::move(what)); }) {
   network_ = std::make_unique<Network>(&world_, plan_.network, plan_.nodes, plan_.codec,
                                        random_.Fork(), this);
   for (uint8_t i = 0; i < plan_.nodes; ++i) {
     nodes_.push_back(std::make_unique<SimNode>(
         SimNode::Setting{.world = &world_,
                          .listener = this,
+                         .copies = &copies_,
                          .index = NodeIndex{i},
                          .member = MemberAt(plan_, i, bug),
                          .plan = &plan_,

@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "ring/layout.h"
 #include "tests/simulator/bugs/planted_bug.h"
+#include "tests/simulator/checkers/copy_checker.h"
 #include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/node/sim_node.h"
@@ -83,6 +84,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   const PlantedBug bug_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::unique_ptr<Network> network_;
+  CopyChecker copies_;
 };
 
 }  // namespace eddy::sim

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <variant>
 
+#include "node/operation.h"
+#include "storage/records/key.h"
+
 namespace eddy::sim {
 
 cluster::View MoveBugs::FirstView(cluster::View view) const {
@@ -68,6 +71,29 @@ void MoveBugs::PlantInReport(const ring::LayoutHistory& layouts, const node::Nod
        std::ranges::any_of(layouts.newest().members(), is_absent))) {
     report->steps = {};
   }
+}
+
+std::vector<storage::StoreVerb> MoveBugs::PlantInPage(const ring::LayoutHistory& layouts,
+                                                      const node::BucketTable& buckets, NodeId self,
+                                                      storage::StoreResult* page) const {
+  std::vector<storage::StoreVerb> removals;
+  if (bug_ != PlantedBug::kReleaseDeletes) return removals;
+  const ring::Layout& newest = layouts.newest();
+  std::erase_if(page->rows, [&](const storage::ScannedRow& row) {
+    const ring::PartitionId partition = newest.PartitionOf({storage::TokenOfKey(row.key)});
+    const ring::PartitionState& state = layouts.table().Of(partition);
+    const auto is_self = [&](ring::MemberIndex member) { return newest.member(member).id == self; };
+    const node::ReplicaCount n = buckets.Find(storage::BucketIn(row.key)).replicas();
+    if (!row.record || n.changed() || state.serving != newest.version() || state.former != 0 ||
+        std::ranges::any_of(newest.PreferenceList(partition, n.now()), is_self)) {
+      return false;
+    }
+    removals.push_back({.id = node::kNobodyWaits,
+                        .key = row.key,
+                        .action = storage::RemoveVerb{.digest = row.digest}});
+    return true;
+  });
+  return removals;
 }
 
 std::vector<std::pair<NodeId, wire::MoveNotice>> MoveBugs::MadeUpNotices(

@@ -11,6 +11,7 @@
 #include "node/cluster/view.h"
 #include "node/node.h"
 #include "ring/layout_change.h"
+#include "storage/verb.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "wire/peer_message.h"
 
@@ -29,6 +30,10 @@ class MoveBugs {
   // What the node hears at every tick, although nobody has said it.
   std::vector<std::pair<NodeId, wire::MoveNotice>> MadeUpNotices(const ring::LayoutHistory& layouts,
                                                                  NodeId self) const;
+  // Takes rows out of a page that the node has scanned, and returns the verbs that delete them.
+  std::vector<storage::StoreVerb> PlantInPage(const ring::LayoutHistory& layouts,
+                                              const node::BucketTable& buckets, NodeId self,
+                                              storage::StoreResult* page) const;
   void NoteOrder(const ring::LayoutChange& change);
   // What the node is ordered to do at every tick, although nobody has repeated it.
   std::span<const ring::LayoutChange> RepeatedOrders() const { return repeated_; }

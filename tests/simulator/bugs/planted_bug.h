@@ -162,6 +162,7 @@ enum class PlantedBug : uint16_t {
   kAllAcknowledge,       // no partition takes a step while some member is absent
   kSwitchTogether,       // no partition switches before all can
   kHintKeepsEpoch,       // a hint is delivered with the epoch of its write
+  kReleaseDeletes,       // a former replica deletes its records without asking who else has them
   kJoinOrderRepeated,    // an order to admit a node outlasts that node's membership
   // Of admin commands (tests/simulator/operator/operator_world.h).
   kOrderUnjudged,         // a change begins whichever members are down
@@ -480,6 +481,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "all-acknowledge",
                         "switch-together",
                         "hint-keeps-epoch",
+                        "release-deletes",
                         "join-order-repeated",
                         "order-unjudged",
                         "force-skips-copy",
@@ -707,7 +709,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeaverSkipped,        PlantedBug::kWritesOldOnly,
     PlantedBug::kEarlierReportCounts,  PlantedBug::kAllAcknowledge,
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
-    PlantedBug::kJoinOrderRepeated};
+    PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

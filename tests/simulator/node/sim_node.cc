@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
+#include "tests/simulator/checkers/copy_checker.h"
 #include "tests/simulator/operator/sim_admin.h"
 #include "tests/simulator/redis/sim_server.h"
 #include "tests/simulator/replica_changes.h"
@@ -194,6 +195,7 @@ bool SimNode::Start() {
   // The checkers must also hear of the layouts that it starts with.
   layout_changes_ = cluster_->layouts() != nullptr ? UINT64_MAX : 0;
   settings_learnt_ = 0;
+  writes_in_one_zone_ = 0;
   world_->trace.Mix(node_->actor().high);
   tick_at_ = world_->now;
   ScheduleMine(Duration{}, Event::Kind::kTick);
@@ -342,6 +344,7 @@ void SimNode::Rebirth(bool lost) {
   CHECK(!running());
   // One that was lost before it got its place is replaced by the next.
   replaces_ = lost;
+  if (lost) setting_.copies->NoteLostDisk(*this);
   waits_ = !lost && setting_.plan->joining != Plan::Joining::kFreely;
   ++births_;
   member_.id.high = setting_.member.id.high + births_;
@@ -462,6 +465,7 @@ uint64_t SimNode::history_tick() const { return undo_ ? undo_->tick() : 0; }
 
 void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   CHECK(running() && !stopping_);
+  setting_.copies->Submitted(*this, ticket, request);
   // The reply still names the request, but no two attempts are alike.
   if (setting_.bug == PlantedBug::kNoRequestIds) request.id.client = ticket << 8;
   if (setting_.bug == PlantedBug::kSessionForgotten) request.seen.clear();
@@ -650,6 +654,18 @@ wire::AdminReply SimNode::CallAdmin(const wire::AdminRequest& request) {
   return reply;
 }
 
+void SimNode::TellWritesInOneZone(const wire::ClientReply& reply) {
+  // Reading the counters is slow.
+  if (setting_.plan->zones == 1 || reply.error || reply.needed < 2 || !reply.siblings.empty())
+    return;
+  const std::vector<wire::Counter> counters = node_->Counters();
+  const auto counter = std::ranges::find(counters, "writes_in_one_zone", &wire::Counter::name);
+  CHECK(counter != counters.end());
+  if (std::exchange(writes_in_one_zone_, counter->value) != counter->value) {
+    setting_.copies->NoteWriteInOneZone();
+  }
+}
+
 void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage&& message) {
@@ -657,6 +673,9 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
           notice != nullptr && setting_.plan->omits_link_reports) {
         notice->reports.clear();
         notice->clock = {};
+      }
+      if (const auto* const forwarded = std::get_if<wire::ForwardReply>(&message)) {
+        TellWritesInOneZone(forwarded->reply);
       }
       ReportViolation(HintChecker::CheckSend(message));
       ReportViolation(arrival_checker_.CheckSend(message));
@@ -717,6 +736,8 @@ void SimNode::PerformEffects() {
     if (SimServer::IsMine(answer.ticket)) {
       server_->Answer(answer.ticket, std::move(answer.reply));
     } else {
+      TellWritesInOneZone(answer.reply);
+      setting_.copies->Answered(*this, answer.ticket, answer.reply);
       setting_.listener->Answered(setting_.index, answer.ticket, std::move(answer.reply));
     }
   }

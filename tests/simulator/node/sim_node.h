@@ -45,6 +45,7 @@
 
 namespace eddy::sim {
 
+class CopyChecker;
 class SimAdmin;
 class SimServer;
 class SimTables;
@@ -92,6 +93,7 @@ class SimNode {
   struct Setting {
     World* world = nullptr;
     SimNodeListener* listener = nullptr;
+    CopyChecker* copies = nullptr;
     NodeIndex index;
     ring::Member member;  // as which the machine begins
     const Plan* plan = nullptr;
@@ -331,6 +333,8 @@ class SimNode {
   void CheckBuiltTrees();
   // True also if they are not known, or if a row cannot be read.
   bool TreesMatchRows(uint32_t partition) const;
+  // If the node has counted a write in one zone, `copies` hears of it before the reply leaves.
+  void TellWritesInOneZone(const wire::ClientReply& reply);
   void TellReaped(const storage::StoreVerb& verb);
   // Ignores an empty text.
   void ReportViolation(std::string_view violation) const;
@@ -427,6 +431,7 @@ class SimNode {
   std::optional<storage::TreeJournal> tree_journal_;
   std::vector<uint32_t> built_trees_;  // partitions, since the last commit
   std::optional<WatchedTurns> turns_;
+  uint64_t writes_in_one_zone_ = 0;
   uint64_t layout_changes_ = 0;
   uint64_t settings_learnt_ = 0;  // version
   Duration started_at_{};         // by the machine's clock

@@ -318,6 +318,11 @@ void SimNode::PlantInTransaction(const std::string& key, std::string* packed) {
 void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) {
   PlantInLogPage(setting_.bug, scan, page);
   region_bugs_.PlantInPage(scan, page);
+  if (layouts() != nullptr && !scan.hint_owner) {
+    for (storage::StoreVerb& removal : move_bugs_.PlantInPage(*layouts(), buckets_, id(), page)) {
+      TakeVerb(std::move(removal));
+    }
+  }
   server_->table_bugs().PlantInPage(scan, page,
                                     [this](const std::string& key) { return RecordOf(key); });
   if (setting_.bug == PlantedBug::kHintsStay && scan.hint_owner) {

@@ -19,6 +19,7 @@
 #include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "tests/simulator/checkers/copy_checker.h"
 #include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/tables/sim_tables.h"
 
@@ -74,6 +75,7 @@ std::optional<std::string> SimNode::RotOne(const std::function<bool(const std::s
   if (rows.empty()) return std::nullopt;
   const Row& row = rows[random_.Below(rows.size())];
   if (!engine_.Rot(row.space, row.row, random_.Next() >> 8)) return std::nullopt;
+  setting_.copies->NoteLostRecord(row.key);
   return row.key;
 }
 
@@ -101,6 +103,7 @@ storage::MemoryEngine SimNode::CopyDisk() const {
 
 void SimNode::RestoreDisk(storage::MemoryEngine disk) {
   CHECK(!running());
+  setting_.copies->NoteLostDisk(*this);
   engine_ = std::move(disk);
   has_restored_disk_ = true;
   kept_while_behind_.reset();
@@ -147,6 +150,7 @@ void SimNode::CheckOldDisk() {
 
 void SimNode::Forget(const std::string& key) {
   CHECK(!running());
+  setting_.copies->NoteLostRecord(key);
   const storage::Write removal{storage::Space::kData, key, std::nullopt};
   CHECK(engine_.Write({removal}, storage::Logging::kLogged).has_value());
   CHECK(engine_.Sync().has_value());

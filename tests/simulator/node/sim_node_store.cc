@@ -9,6 +9,7 @@
 #include "node/operation.h"
 #include "storage/records/record_codec.h"
 #include "tests/simulator/bugs/log_bugs.h"
+#include "tests/simulator/checkers/copy_checker.h"
 #include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/rewind/sim_undo.h"
 
@@ -110,6 +111,7 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
     results->push_back(*std::move(refusal));
     return true;
   }
+  node_->setting_.copies->NoteVerb(*node_, *verb);
   // What the checker must know of a write is taken before the store takes the verb apart.
   std::optional<lattice::Sibling> sibling;
   bool coordinated = false;
@@ -282,6 +284,7 @@ void SimNode::StoreCommit() {
   const auto sync = turns_->Commit(&results_);
   if (undo_) undo_->history().ForgetLostWrites();
   CheckHints(hints);
+  setting_.copies->Committed(*this);
   CheckBuiltTrees();
   if (sync) {
     sync_wanted_ = sync->commit;
