@@ -5,7 +5,9 @@
 // none, or it is slow, one more fallback node gets a hint. If no other zone answers in time, the
 // write is acknowledged anyway, because a Dynamo stays writable, unless its bucket has w_zones = 2.
 // A write with w = 1 has asked for one copy, and waits only in such a bucket.
-// A hint for a replica in the first zone does not count, because its delivery takes it there.
+//
+// A hint moves to its replica's zone at an unknown time. So the write has two zones only if no zone
+// is left in which all of its copies could come to lie. That takes up to two more hints.
 //
 // A plain value, part of one PutOp.
 #pragma once
@@ -14,6 +16,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/inline_vector.h"
 #include "node/hinted_handoff/fallbacks.h"
 #include "node/operation.h"
 
@@ -48,10 +51,24 @@ class SecondZone {
   bool Settle(PeerIndex peer, bool is_durable);
 
  private:
+  // A copy can lie in two zones, and each hint rules out one.
+  static constexpr size_t kHintsMax = 2;
+
+  // The zone of a node that has the write, and the zone to which a hint's delivery takes it.
+  struct Copy {
+    uint32_t zone = 0;
+    uint32_t final_zone = 0;
+  };
+
+  // A zone in which all copies could come to lie; nullopt: there is none.
+  std::optional<size_t> OnlyZone(const Peers& peers, const Placement& placement, PlaceMask acked,
+                                 const Fallbacks& fallbacks) const;
+
   bool is_awaited_ = false;
-  bool has_hint_ = false;           // a node in another zone has stored it
   bool has_asked_twice_ = false;    // a fallback node whose first hint does not count
   std::optional<PeerIndex> asked_;  // its answer is awaited
+  Copy asked_copy_;
+  InlineVector<Copy, kHintsMax> hints_;  // that Decide has asked for, and that are durable
   MonotonicTime awaited_since_;
 };
 
