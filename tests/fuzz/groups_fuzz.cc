@@ -1,7 +1,7 @@
 // The position of a consumer group and the writers of a stream, which an import can set to any
 // bytes. The input is two encodings, and each is read as both.
 //
-// What is accepted reads the same after it is written again, and the order of a merge is irrelevant.
+// What is accepted reads the same after it is written again, and merges commute.
 #include <string>
 
 #include "base/check.h"

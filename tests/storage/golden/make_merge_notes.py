@@ -16,7 +16,7 @@ from make_cluster import NEVER_MS, SETTINGS, keep
 
 READS = (("HGETALL", "deleted"), ("GET", "counter"), ("GET", "text"), ("PEXPIRETIME", "text"), ("GET", "new text"),
          ("GET", "new counter"), ("XLEN", "stream"), ("XINFO", "GROUPS", "stream"), ("XPENDING", "stream", "group"),
-         ("XREADGROUP", "GROUP", "group", "bob", "STREAMS", "stream", ">"))
+         ("XREADGROUP", "GROUP", "group", "ann", "STREAMS", "stream", ">"))
 
 
 def delete_large_hash(client: redis.Redis) -> None:
