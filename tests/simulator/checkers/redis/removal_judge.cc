@@ -82,8 +82,8 @@ class RemovalJudge final : public RedisJudge {
       ascending.push_back({"HINCRBY", key, fmt::format("field{}", i), "1"});
       descending.push_back({"HINCRBY", key, fmt::format("field{}", kFields - 1 - i), "100"});
     }
-    context_.Ask(std::move(ascending), [](const auto&) {});
-    context_.Ask(std::move(descending), [this, key](const RedisClients::Replies& replies) {
+    context_.Ask(ascending, [](const auto&) {});
+    context_.Ask(descending, [this, key](const RedisClients::Replies& replies) {
       if (replies[0].done()) added_.push_back(key);
     });
   }
