@@ -423,7 +423,7 @@ void OrderKeeper::Review(WallTime now) {
 
 void OrderKeeper::ReviewNotes() {
   for (size_t next = 0; next < notes_.size();) {
-    // The changes that one order caused share a note.
+    // The changes of one admin command share an entry in the history.
     const Orderer orderer = notes_[next].orderer;
     LayoutNote note{.version = newest().version(),
                     .at = std::max(orderer.at, waiting_.permitted_at()),

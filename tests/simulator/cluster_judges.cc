@@ -140,7 +140,7 @@ void Cluster::CheckEdits() {
       !locks_.wrong().empty()) {
     return checker_.Fail(locks_.wrong());
   }
-  rules.Checks("increments have one order", edits_.calm());
+  rules.Checks("increments are linearizable", edits_.calm());
   std::array<std::string, EditJudge::kKeys> records;
   std::ranges::transform(edits_.keys(), records.begin(),
                          [&](const std::string& key) { return Joined(key); });

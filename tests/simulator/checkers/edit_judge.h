@@ -2,7 +2,7 @@
 // that are added to one set, and transfers between two accounts, through any node. In the end
 // nothing may be lost that was acknowledged, and nothing counted that was not asked for. While all
 // is well the increments have one order, as in Redis, and one that is sent twice counts once.
-// Without stand-ins, whatever breaks or moves, each counts all that were acknowledged before it.
+// With strict quorums, each counts all that were acknowledged before it, despite faults and moves.
 #pragma once
 
 #include <algorithm>

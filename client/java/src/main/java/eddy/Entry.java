@@ -17,7 +17,7 @@ import java.util.Optional;
  * The state of a key or a row. After a write it has only a context, and a version if the write had a condition.
  *
  * @param siblings written concurrently, the oldest first; none if the key does not exist
- * @param context for the write that replaces these siblings; null if the key was never written
+ * @param context for the write that replaces these siblings; a read has one even if the key is absent
  * @param version for a conditional write; null if the key does not exist
  * @param type "string", or that of a collection, such as "hash", whose value is JSON
  * @param term by which a look-up has found it, or null
