@@ -32,7 +32,7 @@ eddy_library(eddy_node
           features/commands/commit/quorum_commit.cc features/commands/commit/vote_commit.cc
           features/commands/programs/long_scripts.cc features/commands/programs/paced_reads.cc
           features/commands/programs/program_evaluator.cc features/commands/programs/program_queues.cc
-          features/commands/programs/reply_gate.cc
+          features/commands/programs/reply_gate.cc features/commands/programs/slot_snapshot.cc
           features/commands/reads/read_run.cc features/commands/reads/read_runs.cc
           features/commands/transactions/ask.cc features/commands/transactions/finish_op.cc features/commands/transactions/key_trial.cc
           features/commands/transactions/transaction_op.cc features/commands/transactions/transactions.cc

@@ -208,11 +208,13 @@ struct ClientRequest {
   // Not 0: writes to one key with the same number take effect in the order of their submission, as
   // long as only edits or only other writes are in flight together. It stays on the client's node.
   uint64_t connection = 0;
-  // These two stay on the client's node too. Of a part of a larger request: how long ago that
+  // These three stay on the client's node too. Of a part of a larger request: how long ago that
   // arrived, which shortens the part's wait for admission.
   Duration age{};
   // The process makes it for its own work, so background work does not yield to it.
   bool is_background = false;
+  // It is a batch of plain SETs and GETs, which is routed like a single SET.
+  bool is_plain_batch = false;
   // Not 0: the request belongs to this run of a restore (wire/restore_request.h).
   uint64_t restore_run = 0;
 

@@ -147,7 +147,7 @@ void ForwardOp::SendTo(OpContext& context, PeerIndex to) const {
   forward.patient = !request.IsWrite() && request.deadline == Duration{};
   request.connection = 0;
   request.age = {};
-  request.is_background = false;
+  request.is_background = request.is_plain_batch = false;
   if (auto* const get = std::get_if<wire::GetAction>(&request.action)) get->wants_context = true;
   request.deadline =
       std::max(context.DeadlineOf(origin_, deadline_) - context.now.monotonic, Duration{});

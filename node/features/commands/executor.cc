@@ -226,7 +226,11 @@ void Executor::Take(OpContext& context, OpenedKey&& opened) {
   if (opened.term != 0) node_.logs.ApplyClearings(opened.key, &opened.record);
   if (opened.program != 0) {
     Run* const run = runs_.Find(opened.program);
-    if (run != nullptr && chunks_.Take(context, *run, std::move(opened))) Proceed(context, *run);
+    if (run == nullptr) return;
+    const bool is_last = run->snapshot == Run::Snapshot::kUnconfirmed
+                             ? snapshot_.Confirm(*run, opened)
+                             : chunks_.Take(context, *run, std::move(opened));
+    if (is_last) Proceed(context, *run);
     return;
   }
   if (opened.is_check) {
@@ -392,6 +396,7 @@ void Executor::Evaluate(OpContext& context, Run& run) {
   // Reading its keys has used up a part of the time that was announced.
   if (run.is_long) context.hangs.AnnounceBusy(context, node_.topology.others());
   if (run.IsGuessRight()) return Conclude(context, run);
+  if (snapshot_.Take(context, run)) return;
   auto lacking = programs_.Evaluate(context, run, &ungrouped_);
   if (!lacking) return Refuse(context, run, lacking.error());
   const bool needs_reads = !lacking->empty() || !run.outcome.is_guess;

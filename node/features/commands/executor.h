@@ -57,6 +57,7 @@
 #include "node/features/commands/programs/program_evaluator.h"
 #include "node/features/commands/programs/program_queues.h"
 #include "node/features/commands/programs/reply_gate.h"
+#include "node/features/commands/programs/slot_snapshot.h"
 #include "node/features/commands/run.h"
 #include "node/features/commands/sliced_runs.h"
 #include "node/features/log/connection_order.h"
@@ -174,6 +175,7 @@ class Executor {
   OperationTable<Run> runs_;
   KeyReader reader_;
   PacedReads paced_reads_{&queue_, &reader_};
+  SlotSnapshot snapshot_{node_, &reader_};
   LockWaits locks_{&queue_, &reader_};
   HotCollections hot_{node_, &queue_, &reader_};
   KeyWriter writer_;

@@ -121,6 +121,7 @@ bool Run::Opened(OpenedKey&& opened) {
   const bool is_next = held_ < keys_.size() && keys_[held_].key == opened.key;
   Key& key = is_next ? keys_[held_] : KeyOf(opened.key);
   key.held = true;
+  snapshot = Snapshot::kNone;
   held_bytes_ += opened.record.size();
   if (held_bytes_ > record_bytes_max && held_ > 0) {
     std::string().swap(opened.record);

@@ -103,6 +103,8 @@ class Run {
     kClearing,  // it has run, and reads or empties the chunks of a collection that it has ended
     kWriting,
   };
+  // node/features/commands/programs/slot_snapshot.h
+  enum class Snapshot : uint8_t { kNone, kUnconfirmed, kTaken };
   struct Key {
     std::string client_key;
     std::string key;  // encoded
@@ -194,6 +196,7 @@ class Run {
 
   Kind kind;
   Stage stage = Stage::kReading;
+  Snapshot snapshot = Snapshot::kNone;
   WallTime time;                       // at which its requests have run
   bool is_long = false;                // node/features/commands/programs/long_scripts.h
   uint32_t slow_evaluations = 0;       // that have timed out, or taken kTrialRunTimeMax

@@ -19,8 +19,9 @@ namespace eddy::node {
 namespace {
 
 bool NeedsLeader(const WriteRouter::Target& target, const wire::ClientRequest& request) {
-  if (target.linearizable || std::holds_alternative<wire::EditAction>(request.action)) return true;
+  if (target.linearizable) return true;
   if (target.colocated) return !std::holds_alternative<wire::RestoreAction>(request.action);
+  if (std::holds_alternative<wire::EditAction>(request.action)) return !request.is_plain_batch;
   // A delete has no rank, so it would not remove a value that the leader derives meanwhile.
   return target.overwrites && std::holds_alternative<wire::DeleteAction>(request.action);
 }
@@ -191,7 +192,8 @@ std::optional<PeerIndex> WriteRouter::Choose(OpContext& context, const Target& t
     }
   }
   if (leader) return leader;
-  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
+  const bool needs_room = request.is_plain_batch ||
+                          std::holds_alternative<wire::PutAction>(request.action) ||
                           std::holds_alternative<wire::RestoreAction>(request.action);
   const bool avoids_self =
       target.damaged || (target.no_room && needs_room) || target.known != nullptr;

@@ -70,8 +70,8 @@ std::optional<OpenedKey> DatabaseLogs::ReadHere(const std::string& key, storage:
   std::optional<std::string> record;
   if (const std::string* const unapplied = log.Unapplied(key)) {
     record = *unapplied;
-  } else if (log.has_all_records() && read_replica_) {
-    record = read_replica_(key, tier);
+  } else if (log.has_all_records()) {
+    record = ReadReplica(key, tier);
   }
   if (!record) return std::nullopt;
   return OpenedKey{.key = key, .record = *std::move(record), .term = log.term()};

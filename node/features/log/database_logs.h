@@ -36,6 +36,10 @@ class DatabaseLogs {
       : node_(services), background_(*background) {}
 
   void SetReader(ReplicaReader reader) { read_replica_ = std::move(reader); }
+  // As ReplicaReader, for an encoded key of any bucket.
+  std::optional<std::string> ReadReplica(std::string_view key, storage::Tier tier) const {
+    return read_replica_ ? read_replica_(key, tier) : std::nullopt;
+  }
   void set_key_events(KeyEvents* events) { key_events_ = events; }
   // Null: entries hold no keyspace events.
   KeyEvents* key_events() const { return key_events_; }

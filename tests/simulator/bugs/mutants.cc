@@ -32,6 +32,7 @@ constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "stage-mute", .focus = "leave", .nodes = 4},
     {.bug = "set-erases-later", .focus = "split", .nodes = 5, .length = std::chrono::seconds(10)},
     {.bug = "condition-in-steps", .focus = "none"},
+    {.bug = "slot-read-key-by-key", .focus = "none"},
     {.bug = "runs-behind-failure", .focus = "split"},
     {.bug = "promise-forgotten", .focus = "reset", .linearizable = true},
     {.bug = "votes-for-all", .focus = "split", .linearizable = true},

@@ -138,6 +138,8 @@ enum class PlantedBug : uint16_t {
   kFallbackAtOnce,       // a fallback node replaces a replica that is only slow
   kDerivedIsNew,         // a value that a command derives from the key ranks like a new SET
   kSetErasesLater,       // a SET wins over every change that has not seen it, however late
+  kSetsNeedLeader,       // pipelined SETs of one hash slot go to its leader
+  kSlotReadKeyByKey,     // a program sees each key as of the key's own read
   kRunsBehindFailure,  // a connection does not notice a temporary error, and runs what is behind it
   kExpiryIsValue,      // a change of the expiry writes the value again
   kGroupKeepsOnlyId,   // a consumer group remembers only the last id that it has delivered
@@ -461,6 +463,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "fallback-at-once",
                         "derived-is-new",
                         "set-erases-later",
+                        "sets-need-leader",
+                        "slot-read-key-by-key",
                         "runs-behind-failure",
                         "expiry-is-value",
                         "group-keeps-only-id",
@@ -716,7 +720,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeaverSkipped,        PlantedBug::kWritesOldOnly,
     PlantedBug::kEarlierReportCounts,  PlantedBug::kAllAcknowledge,
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
-    PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated};
+    PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated,
+    PlantedBug::kSetsNeedLeader};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -175,7 +175,11 @@ bool SimNode::Start() {
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
   node_->SetReplicaReader([this](std::string_view key, storage::Tier tier) {
-    // In some runs, a changing quarter of the records is not in memory.
+    if (!node_->buckets().Find(storage::BucketIn(key)).log) {
+      const bool is_hidden = setting_.bug == PlantedBug::kSlotReadKeyByKey;
+      return is_hidden ? std::nullopt : turns_->PeekExactly(key, tier);
+    }
+    // In some runs, a changing quarter of a log's records is not in memory.
     const auto period =
         static_cast<uint64_t>(world_->now.time_since_epoch() / std::chrono::milliseconds(20));
     const bool has_bug = setting_.bug == PlantedBug::kColdReadIgnoresTerm;

@@ -308,6 +308,7 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     first_puts_.emplace(request->key, *request);
   PlantInReadRun(setting_.bug, *request, setting_.read_replica, now().wall, done);
   if (setting_.bug == PlantedBug::kLanesIgnored) request->connection = 0;
+  if (setting_.bug == PlantedBug::kSetsNeedLeader) request->is_plain_batch = false;
   if (setting_.bug == PlantedBug::kWriteBehind && put != nullptr && random_.Chance(1, 4)) {
     held_back_.emplace_back(std::move(*request), std::move(*done));
     return false;

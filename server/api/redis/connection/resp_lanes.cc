@@ -267,7 +267,7 @@ void RespLanes::EndRunInSlot(Queue run, const wire::ClientReply& reply) {
 void RespLanes::EndBatch(Queue batch, const wire::ClientReply& reply) {
   const std::vector<std::string_view> results = RespRepliesInBatch(reply.result);
   if (!reply.error && !results.empty()) return EndGroup(batch, results, reply.answered);
-  // One by one they need less: a SET no leader, and an addition no primary replica.
+  // One by one they need less: a SET and an addition need no primary replica.
   bool writes = false;
   for (uint32_t index = batch.first; index != kNone; index = operations_[index].next) {
     operations_[index].company.batch = nullptr;

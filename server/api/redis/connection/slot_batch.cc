@@ -2,11 +2,22 @@
 
 #include <algorithm>
 #include <string_view>
+#include <variant>
 
 #include "node/features/commands/write_size.h"
 #include "server/api/redis/programs/resp_program.h"
 
 namespace eddy::server {
+
+namespace {
+
+bool IsPlainSetOrGet(const wire::ClientRequest* request) {
+  const auto* const get = std::get_if<wire::GetAction>(&request->action);
+  return get != nullptr ? get->words.empty()
+                        : std::holds_alternative<wire::PutAction>(request->action);
+}
+
+}  // namespace
 
 bool SlotBatch::Add(const wire::ClientRequest& request) {
   const size_t bytes = request.key.size() + node::ValueBytesOf(request);
@@ -32,6 +43,7 @@ wire::ClientRequest SlotBatch::Request() const {
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
   wire::ClientRequest request = RespRequestOfViews(program, keys);
   if (!needs_room) node::ForbidGrowth(&request);
+  request.is_plain_batch = std::ranges::all_of(requests_, IsPlainSetOrGet);
   return request;
 }
 

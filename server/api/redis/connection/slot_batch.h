@@ -1,5 +1,6 @@
 // Joins consecutive commands of one connection in one hash slot into a batch
-// (server/api/redis/programs/resp_batch.h), which the slot's leader runs in order. Pure.
+// (server/api/redis/programs/resp_batch.h), which the slot's leader runs in order. In the spread
+// database, any replica may run a batch of plain SETs and GETs, so a hung leader fails no SET. Pure.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +14,8 @@ namespace eddy::server {
 
 class SlotBatch {
  public:
-  // A batch needs the leader, and a single SET or read does not. So keys of a pipeline that share a
-  // slot by chance only wait for each other.
+  // Most batches need the leader, and a single SET or read does not. So keys of a pipeline that
+  // share a slot by chance only wait for each other.
   static constexpr size_t kPartsMin = 4;
 
   // Borrows the limits.

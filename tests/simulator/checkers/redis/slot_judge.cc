@@ -1,6 +1,7 @@
 // A client sends a pipeline that alternates between two new keys of one hash slot. No command may
 // succeed behind one that has failed. Where commands have one order, another client reads the two
-// keys meanwhile, also in a pipeline, and must not find a later write without the earlier ones.
+// keys meanwhile, in a pipeline or with MGET, and must not find a later write without the earlier
+// ones.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -20,12 +21,14 @@ class SlotJudge final : public RedisJudge {
 
   void Step() override {
     const std::string slot = fmt::format("{{slot{}}}", ++slots_);
+    const bool only_sets = random_.Chance(1, 2);
     std::vector<RedisCommand> commands;
     for (uint64_t left = random_.Between(1, 3); left > 0; --left) {
       for (const char* const name : {"job", "queue"}) {
         const std::string value(commands.size() / 2 + 1, 'x');
-        commands.push_back(random_.Chance(1, 2) ? RedisCommand{"SET", slot + name, value}
-                                                : RedisCommand{"APPEND", slot + name, "x"});
+        commands.push_back(only_sets || random_.Chance(1, 2)
+                               ? RedisCommand{"SET", slot + name, value}
+                               : RedisCommand{"APPEND", slot + name, "x"});
       }
     }
     context_.Ask(commands, [this, slot](const RedisClients::Replies& replies) {
@@ -34,7 +37,8 @@ class SlotJudge final : public RedisJudge {
       context_.Violated(Rule::kOrder, fmt::format("a command in {} has run behind '{}'", slot,
                                                   failed->value.text));
     });
-    if (context_.ordered()) Read(slot, kReads);
+    if (!context_.ordered()) return;
+    random_.Chance(1, 2) ? Read(slot, kReads) : ReadTogether(slot, kReads);
   }
 
  private:
@@ -44,14 +48,25 @@ class SlotJudge final : public RedisJudge {
     context_.Ask({{"GET", slot + "queue"}, {"GET", slot + "job"}},
                  [this, slot, left](const RedisClients::Replies& replies) {
                    if (!replies[0].done() || !replies[1].done()) return;
-                   if (replies[0].value.text.size() > replies[1].value.text.size()) {
-                     context_.Violated(
-                         Rule::kOrder,
-                         fmt::format("{} shows the queue '{}' before the job '{}'", slot,
-                                     replies[0].value.text, replies[1].value.text));
-                   }
+                   Judge(slot, replies[0].value.text, replies[1].value.text);
                    if (left > 1) Read(slot, left - 1);
                  });
+  }
+
+  void ReadTogether(const std::string& slot, int left) {
+    context_.Ask({{"MGET", slot + "job", slot + "queue"}},
+                 [this, slot, left](const RedisClients::Replies& replies) {
+                   if (!replies[0].done()) return;
+                   const std::vector<RedisValue>& values = replies[0].value.items;
+                   Judge(slot, values.at(1).text, values.at(0).text);
+                   if (left > 1) ReadTogether(slot, left - 1);
+                 });
+  }
+
+  void Judge(const std::string& slot, const std::string& queue, const std::string& job) {
+    if (queue.size() <= job.size()) return;
+    context_.Violated(Rule::kOrder,
+                      fmt::format("{} shows the queue '{}' before the job '{}'", slot, queue, job));
   }
 
   RedisContext& context_;

@@ -67,6 +67,14 @@ TEST_F(RespLanesTest, SeveralCommandsOfASlotAreOneBatch) {
   EXPECT_TRUE(node::RunsProgram(front_.requests()[0]));
 }
 
+TEST_F(RespLanesTest, OnlyABatchOfPlainSetsAndGetsDoesWithoutTheLeader) {
+  Complete("SET {a}1 v\r\nSET {a}2 v EX 9\r\nGET {a}1\r\nSET {a}4 v\r\n");
+  Complete("SET {a}1 v\r\nSET {a}2 v\r\nSET {a}3 v NX\r\nSET {a}4 v\r\n");
+  ASSERT_EQ(front_.requests().size(), 2U);
+  EXPECT_TRUE(front_.requests()[0].is_plain_batch);
+  EXPECT_FALSE(front_.requests()[1].is_plain_batch);
+}
+
 TEST_F(RespLanesTest, ARefusedBatchRunsOneByOne) {
   FailNext(Code::kUnavailable);
   EXPECT_EQ(Complete("SET {a}1 v\r\nSET {a}2 v\r\nSADD {a}3 v\r\nSET {a}4 v\r\n"),
