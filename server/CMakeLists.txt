@@ -52,7 +52,7 @@ eddy_library(eddy_resp
           api/redis/commands/resp_geo.cc api/redis/commands/resp_hyperloglog.cc api/redis/commands/resp_lcs.cc
           api/redis/pubsub/resp_monitors.cc api/redis/commands/resp_move.cc api/redis/control/resp_slowlog.cc
           api/redis/commands/resp_sort.cc api/redis/commands/resp_streams.cc api/redis/programs/resp_blocking.cc
-          api/redis/control/resp_config.cc api/redis/pubsub/resp_events.cc api/redis/resp_times.cc api/redis/connection/resp_turns.cc
+          api/redis/control/resp_config.cc api/redis/pubsub/resp_events.cc api/redis/resp_times.cc api/client_turns.cc
           api/redis/control/sentinel_names.cc api/redis/commands/stream_failures.cc
           api/redis/programs/resp_eval.cc api/redis/programs/resp_functions.cc api/redis/programs/resp_libraries.cc
           api/redis/control/resp_settings.cc

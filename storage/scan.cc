@@ -94,6 +94,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   size_t bytes = 0;
   size_t skipped = 0;
   size_t passed = 0;
+  // Most pages of a strict scan are full.
+  if (scan.is_strict) page.rows.reserve(std::min(scan.rows_max, ScanVerb().rows_max));
   const uint64_t first_token = TokensOfScan(verb).first;
   std::string from = verb.key;
   auto span = scan.spans.begin();

@@ -24,16 +24,16 @@ int DigitOf(char c, Base64 alphabet) {
 
 std::string EncodeBase64(std::string_view bytes, Base64 alphabet) {
   const std::string_view digits = alphabet == Base64::kUrl ? kUrlDigits : kStandardDigits;
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
+  std::string text((bytes.size() + 2) / 3 * 4, '=');
+  char* end = text.data();
   uint32_t bits = 0;
   unsigned count = 0;  // of bits not yet written
   for (const char c : bytes) {
     bits = (bits << 8 | static_cast<uint8_t>(c)) & 0xffff;
-    for (count += 8; count >= 6; count -= 6) text.push_back(digits[bits >> (count - 6) & 63]);
+    for (count += 8; count >= 6; count -= 6) *end++ = digits[bits >> (count - 6) & 63];
   }
-  if (count > 0) text.push_back(digits[bits << (6 - count) & 63]);
-  if (alphabet == Base64::kStandard) text.append((4 - text.size() % 4) % 4, '=');
+  if (count > 0) *end++ = digits[bits << (6 - count) & 63];
+  if (alphabet == Base64::kUrl) text.resize(static_cast<size_t>(end - text.data()));
   return text;
 }
 

@@ -125,6 +125,9 @@ class Record {
   // only because siblings are concurrent by construction.
   const Sibling* LastWriter(WallTime now) const;
 
+  // For the last use of a record: leaves that sibling without its value.
+  std::string TakeValue(size_t place) { return std::move(siblings_[place].value); }
+
   friend bool operator==(const Record&, const Record&) = default;
 
   // Makes a record from parts, for decoders: nullopt if they break an invariant.

@@ -140,10 +140,13 @@ void GetOp::AnswerJoin(OpContext& context, std::optional<Error> unknown) {
   if (unknown) context.counters.Add(Count::kBlindAdditions);
   reply.answered = static_cast<uint8_t>(CountOf(State::kAnswered));
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
-  ShowRecord(context, {coordination_, action_, repair_.encoded(), repair_.join()}, &reply);
+  std::optional<lattice::Record> spent = repair_.TakeAgreedJoin();
+  const lattice::Record& join = spent ? *spent : repair_.join();
+  ShowRecord(context, {coordination_, action_, repair_.encoded(), join, spent ? &*spent : nullptr},
+             &reply);
   const bool shows_all = action_.wants_context && action_.words.empty() && !action_.only;
   if (ServesAddition() && IsPartial() && shows_all && !reply.error && context.is_upgraded()) {
-    MarkBlindRead(coordination_, repair_.join(), &reply);
+    MarkBlindRead(coordination_, join, &reply);
   }
   if (IsOversizedRead(coordination_.origin, reply.result.size())) {
     return HandBackRead(context, coordination_, action_, reply.result.size());

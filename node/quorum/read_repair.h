@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/hash.h"
 #include "model/record/record.h"
@@ -47,6 +48,11 @@ class ReadRepair {
   // The join of all answers so far.
   const std::string& encoded() const { return encoded_; }
   const lattice::Record& join() const { return *join_; }
+  // Once the read is answered, and all answers so far were equal, the join is needed only if a late
+  // one differs. It is then decoded again. nullopt: some have differed.
+  std::optional<lattice::Record> TakeAgreedJoin() {
+    return digest_ == first_ ? std::exchange(join_, std::nullopt) : std::nullopt;
+  }
   // How far the first answer was behind the join.
   Staleness::Read StalenessOfFirst() const;
   // Has the processor fetch the join, which other requests have pushed out of its cache.

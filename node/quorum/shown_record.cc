@@ -73,9 +73,14 @@ void ShowValues(OpContext& context, const RecordRead& read, const lattice::Recor
   const auto show = [&](const lattice::Sibling& sibling) {
     context.clock.Observe(sibling.timestamp, context.now.wall);
     wire::ShownSibling& shown =
-        reply->siblings.emplace_back(sibling.dot, sibling.timestamp, sibling.expires_at,
-                                     action.values ? std::string(sibling.value) : std::string());
-    if (!action.values) shown.left_out_bytes = static_cast<uint32_t>(sibling.value.size());
+        reply->siblings.emplace_back(sibling.dot, sibling.timestamp, sibling.expires_at);
+    if (!action.values) {
+      shown.left_out_bytes = static_cast<uint32_t>(sibling.value.size());
+    } else if (read.spent == &values) {
+      shown.value = read.spent->TakeValue(static_cast<size_t>(&sibling - values.siblings().data()));
+    } else {
+      shown.value = sibling.value;
+    }
     if (read.coordination.shows_metadata) shown.metadata = sibling.metadata;
   };
   if (action.only) {

@@ -16,6 +16,8 @@ struct RecordRead {
   const wire::GetAction& action;  // its words, if any, are a command that only reads
   std::string_view encoded;
   const lattice::Record& record;
+  // Null, or `record` again. The reply then takes its values instead of copying them.
+  lattice::Record* spent = nullptr;
 };
 
 // Sets the values, the context and the result of the reply, or its error.

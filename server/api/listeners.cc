@@ -437,22 +437,24 @@ void Listeners::Serve(const Backend& backend) {
     return shard->buckets().Find(bucket).one_order();
   };
   const auto knows_request_ids = [this] { return view_.common_format >= wire::kFormatOfRows; };
-  http_.emplace(
-      http_front_.get(),
-      HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
-                  .authority = options_.authority,
-                  .followers = backend.changes,
-                  .hosts = checks_host ? std::optional(hosts) : std::nullopt,
-                  .hosts_of_orders = hosts,
-                  .tables = backend.tables,
-                  .cors_origins = SplitNames(context_.config.cors_origins),
-                  .identity = &native_.hello(),
-                  .is_test_cluster = context_.config.fault_injection,
-                  .is_linearizable = is_linearizable,
-                  .knows_request_ids = knows_request_ids,
-                  .admit_reply = [this, shard = backend.shard](ReplyMemory::Admitted admitted) {
-                    shard->admission().AdmitReply(context_.monotonic(), std::move(admitted));
-                  }});
+  http_.emplace(http_front_.get(),
+                HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
+                            .authority = options_.authority,
+                            .followers = backend.changes,
+                            .hosts = checks_host ? std::optional(hosts) : std::nullopt,
+                            .hosts_of_orders = hosts,
+                            .tables = backend.tables,
+                            .cors_origins = SplitNames(context_.config.cors_origins),
+                            .identity = &native_.hello(),
+                            .is_test_cluster = context_.config.fault_injection,
+                            .is_linearizable = is_linearizable,
+                            .knows_request_ids = knows_request_ids,
+                            .admit_reply =
+                                [this, shard = backend.shard](ReplyMemory::Admitted admitted) {
+                                  shard->admission().AdmitReply(context_.monotonic(),
+                                                                std::move(admitted));
+                                },
+                            .turns = &resp_clients_.turns()});
   cache_feed_.emplace(backend.changes, &resp_clients_.tracking());
   resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {

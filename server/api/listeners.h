@@ -132,7 +132,7 @@ class Listeners {
   const HttpDoor& http() const { return *http_; }             // from Serve on
   const CountingLimit& counting_limit() const { return resp_clients_.counting_limit; }
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
-  const RespTurns& turns() const { return resp_clients_.turns(); }
+  const ClientTurns& turns() const { return resp_clients_.turns(); }
   const SubscriptionQueue& subscriptions() const { return resp_clients_.subscriptions(); }
   const RespTracking& tracking() const { return resp_clients_.tracking(); }
   KeyWatch& key_watch() { return key_watch_; }

@@ -67,7 +67,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"message_gaps",
      "Times this node had missed messages, and closed its subscribers and tracking clients."},
     {"busy_connection_turns",
-     "Turns that busy Redis connections have taken, so that quiet ones wait less."},
+     "Turns that busy connections have taken, so that quiet ones wait less."},
     {"large_replies_delayed",
      "Scripts and transactions that had to run again when there was memory for their reply."},
     {"log_pages_written",

@@ -24,10 +24,10 @@ std::optional<wire::ClientReply> ShowListedRow(OpContext& context, const Coordin
   if (!voted || (coordination.one_order && !storage::IsSettled(*voted)) || !voted->holder.empty()) {
     return std::nullopt;
   }
-  const auto record = storage::DecodeRecord(voted->record);
+  auto record = storage::DecodeRecord(voted->record);
   if (!record) return std::nullopt;
   wire::ClientReply read;
-  ShowRecord(context, {coordination, action, voted->record, *record}, &read);
+  ShowRecord(context, {coordination, action, voted->record, *record, &*record}, &read);
   if (read.error) return std::nullopt;
   return read;
 }

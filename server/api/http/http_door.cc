@@ -193,6 +193,7 @@ class HttpSession final : public Session {
         number_(door->next_session_++),
         reader_(door->options_.value_bytes_max, wire::kAdminArgumentsBytesMax) {
     door_->sessions_.emplace(number_, this);
+    if (ClientTurns* const turns = door->options_.turns) turn_ = std::make_shared<BatchTurn>(turns);
   }
   ~HttpSession() override { door_->sessions_.erase(number_); }
 
@@ -327,6 +328,7 @@ class HttpSession final : public Session {
                            }};
       return Wait(*std::move(call));
     }
+    if (turn_) turn_->connection().NoteWaiting(door_->front_->now().monotonic, 1);
     // Small enough to need no allocation.
     door_->front_->Submit(std::move(call->request),
                           [door = door_, number = number_](wire::ClientReply&& reply) {
@@ -399,7 +401,8 @@ class HttpSession final : public Session {
   void AskData(HttpRequest request, const std::string& user, const Asked& asked) {
     asked_ = asked;
     asking_ = true;
-    door_->data_->Handle(std::move(request), {user, from_}, Later<HttpReply>(std::identity()));
+    door_->data_->Handle(std::move(request), {user, from_}, turn_,
+                         Later<HttpReply>(std::identity()));
     asking_ = false;
   }
 
@@ -610,6 +613,7 @@ class HttpSession final : public Session {
   std::unique_ptr<KeyWait> wait_;
   std::unique_ptr<EventStream> stream_;
   std::optional<Standing> standing_;
+  std::shared_ptr<BatchTurn> turn_;
   std::string member_origin_;  // of the request, if a member's console may read its reply
   size_t left_bytes_ = 0;      // of the input, by the last Consume
   bool asking_ = false;

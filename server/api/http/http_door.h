@@ -29,6 +29,7 @@
 
 #include "base/limits.h"
 #include "server/api/changes/change_hub.h"
+#include "server/api/client_turns.h"
 #include "server/api/front.h"
 #include "server/api/http/http_hosts.h"
 #include "server/api/http/http_message.h"
@@ -57,6 +58,7 @@ struct HttpOptions {
   // Whether every member recognises repeated writes (server/api/http/http_request_id.h).
   std::function<bool()> knows_request_ids = {};
   std::function<void(ReplyMemory::Admitted)> admit_reply = {};  // empty: there is no limit
+  ClientTurns* turns = nullptr;  // borrowed; null: batches take no turns
 };
 
 class DataApi;

@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "base/time.h"
+#include "server/api/client_turns.h"
 #include "server/api/redis/commands/counting_limit.h"
 #include "server/api/redis/commands/resp_keyspace.h"
 #include "server/api/redis/commands/stream_failures.h"
-#include "server/api/redis/connection/resp_turns.h"
 #include "server/api/redis/connection/resp_writer.h"
 #include "server/api/redis/control/replica_waits.h"
 #include "server/api/redis/control/resp_sentinel.h"
@@ -140,8 +140,8 @@ class RespClients {
   const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
   const RespTracking& tracking() const { return tracking_; }
-  RespTurns& turns() { return turns_; }
-  const RespTurns& turns() const { return turns_; }
+  ClientTurns& turns() { return turns_; }
+  const ClientTurns& turns() const { return turns_; }
   LeaderWatch& leader_watch() { return leader_watch_; }
   // What is told of keys, as the members have decided.
   RespEvents& events() { return events_; }
@@ -194,7 +194,7 @@ class RespClients {
   RespStatistics statistics_;
   StreamFailures stream_failures_;
   RespTimes times_;
-  RespTurns turns_;
+  ClientTurns turns_;
   RespTracking tracking_{&clients_, &channels_};
   SubscriptionQueue subscriptions_{this};
   LeaderWatch leader_watch_{this};

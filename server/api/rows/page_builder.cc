@@ -39,6 +39,7 @@ Task<size_t> PageBuilder::Add(std::vector<Row>* rows, bool (*belongs)(const Row&
   std::deque<Future<wire::ClientReply>> reads;
   size_t asked = 0;
   size_t taken = 0;
+  if (page_.rows.empty()) page_.rows.reserve(std::min(rows->size(), rows_wanted()));
   while (taken < rows->size() && !IsFull()) {
     for (; asked < rows->size() && reads.size() < std::min(kReadsMax, rows_wanted()); ++asked) {
       const Row& ahead = (*rows)[asked];

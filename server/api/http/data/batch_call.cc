@@ -224,26 +224,26 @@ std::expected<BatchCalls, HttpReply> ReadBatch(const HttpRequest& request, WallT
 
 std::string BatchResult(wire::ClientReply&& reply, KvReplyForm form, bool with_values, WallTime now,
                         ReplyDocument* document) {
+  constexpr size_t kResultBytesUsual = 320;
+  JsonWriter json;
+  json.text()->reserve(kResultBytesUsual);
+  json.BeginObject().Name("status");
   if (!reply.error && !form.is_write) {
-    constexpr size_t kResultBytesUsual = 320;
-    JsonWriter json;
-    json.text()->reserve(kResultBytesUsual);
-    json.BeginObject().Name("status").Integer(reply.siblings.empty() ? 404 : 200);
+    json.Integer(reply.siblings.empty() ? 404 : 200);
     WriteShownKey(reply, {.all = form.all, .with_values = with_values}, now, document, &json);
     if (reply.no_primary) json.Name("no_primary").Boolean(true);
     if (reply.is_blind) json.Name("blind").Boolean(true);
     return json.EndObject().Take();
   }
   const HttpReply single = KvReply(std::move(reply), std::move(form), now);
-  BatchJson result;
-  result["status"] = single.status;
-  if (!single.body.empty()) result.update(BatchJson::parse(single.body));
+  json.Integer(single.status);
+  if (!single.body.empty()) WriteJsonMembers(BatchJson::parse(single.body), &json);
   for (const auto& [name, value] : single.headers) {
-    if (name == kContextHeader) result["context"] = value;
-    if (name == "ETag") result["version"] = value.substr(1, value.size() - 2);
-    if (name == kNoPrimaryHeader) result["no_primary"] = true;
+    if (name == kContextHeader) json.Name("context").String(value);
+    if (name == "ETag") json.Name("version").String(value.substr(1, value.size() - 2));
+    if (name == kNoPrimaryHeader) json.Name("no_primary").Boolean(true);
   }
-  return JsonTextOf(result);
+  return json.EndObject().Take();
 }
 
 }  // namespace eddy::server

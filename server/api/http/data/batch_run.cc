@@ -2,13 +2,15 @@
 
 #include <utility>
 
+#include "node/features/commands/write_size.h"
 #include "server/api/http/data/shown_key.h"
 
 namespace eddy::server {
 
-BatchRun::BatchRun(Front* front, BatchCalls calls, std::optional<wire::SessionToken> session,
-                   bool has_frames, Done done)
+BatchRun::BatchRun(Front* front, std::weak_ptr<BatchTurn> turn, BatchCalls calls,
+                   std::optional<wire::SessionToken> session, bool has_frames, Done done)
     : front_(front),
+      turn_(std::move(turn)),
       calls_(std::move(calls)),
       session_(std::move(session)),
       done_(std::move(done)),
@@ -20,10 +22,27 @@ void BatchRun::Begin(std::unique_ptr<ReplyMemory::Charge> charge) {
   SubmitMore();
 }
 
-void BatchRun::SubmitMore() {
-  // Enough to share a sync, and few enough for other clients to get their turn in between.
+bool BatchRun::MaySubmitNext() {
+  constexpr size_t kOperationBytes = 64;
+  // Enough to share a sync.
   constexpr size_t kInFlightMax = 128;
-  while (submitted_ < calls_.size() && submitted_ - answered_ < kInFlightMax) {
+  const size_t in_flight = submitted_ - answered_;
+  if (submitted_ == calls_.size() || in_flight == kInFlightMax) return false;
+  const std::shared_ptr<BatchTurn> turn = turn_.lock();
+  const Result<KvCall>& next = calls_[submitted_];
+  if (!turn || !next) return true;
+  // An operation costs at least twice as much as a pipelined Redis command.
+  const ClientTurns::Command work{.bytes = node::ValueBytesOf(next->request),
+                                  .queued = 1,
+                                  .unanswered = in_flight,
+                                  .bytes_behind = kOperationBytes * (calls_.size() - submitted_)};
+  if (turn->connection().MayRun(front_->now().monotonic, work)) return true;
+  if (in_flight == 0) turn->Await([self = shared_from_this()] { self->SubmitMore(); });
+  return false;
+}
+
+void BatchRun::SubmitMore() {
+  while (MaySubmitNext()) {
     const size_t place = submitted_++;
     if (!calls_[place]) {
       Take(place, {.error = calls_[place].error()});
@@ -49,6 +68,10 @@ void BatchRun::SubmitMore() {
     });
   }
   if (answered_ < calls_.size()) return;
+  if (const auto turn = turn_.lock()) {
+    turn->connection().NoteReplies(calls_.size(), value_bytes_);
+    turn->connection().EndTurn(front_->moment());
+  }
   JsonWriter json;
   json.BeginObject().Name("results").BeginArray();
   for (std::string& result : results_) json.Raw(std::exchange(result, {}));

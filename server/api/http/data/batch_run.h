@@ -11,6 +11,7 @@
 
 #include "server/api/front.h"
 #include "server/api/http/data/batch_call.h"
+#include "server/api/http/data/batch_turn.h"
 #include "server/api/http/data/frames.h"
 #include "server/memory/reply_memory.h"
 
@@ -23,20 +24,23 @@ class BatchRun : public std::enable_shared_from_this<BatchRun> {
 
   using Done = std::move_only_function<void(const HttpReply&)>;
 
-  // Borrows the front.
-  BatchRun(Front* front, BatchCalls calls, std::optional<wire::SessionToken> session,
-           bool has_frames, Done done);
+  // Borrows the front. Without a turn, or once its connection has closed, it waits for nobody.
+  BatchRun(Front* front, std::weak_ptr<BatchTurn> turn, BatchCalls calls,
+           std::optional<wire::SessionToken> session, bool has_frames, Done done);
 
-  // The run lives until it has called `done`, perhaps from inside. `charge` may be null.
+  // The run lives until it has called `done`, perhaps from inside, or until its connection closes
+  // while it waits for a turn. `charge` may be null.
   void Begin(std::unique_ptr<ReplyMemory::Charge> charge);
   // Instead of Begin.
   void Refuse(const HttpReply& refusal) { done_(refusal); }
 
  private:
   void SubmitMore();
+  bool MaySubmitNext();
   void Take(size_t place, wire::ClientReply&& reply);
 
   Front* const front_;
+  const std::weak_ptr<BatchTurn> turn_;
   BatchCalls calls_;
   std::optional<wire::SessionToken> session_;
   Done done_;

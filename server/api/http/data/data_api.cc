@@ -33,14 +33,15 @@ bool DataApi::Takes(const HttpRequest& request) {
   return IsKvPath(path) ? request.method == HTTP_POST : path == kBatchPath || IsRangePath(path);
 }
 
-void DataApi::Handle(HttpRequest request, const Caller& caller, Done done) const {
+void DataApi::Handle(HttpRequest request, const Caller& caller,
+                     const std::shared_ptr<BatchTurn>& turn, Done done) const {
   // A body is parsed only for a client that has logged in.
   const std::string_view command = request.method == HTTP_GET ? "eddy.get" : "eddy.put";
   if (Status may = MayEnter(parts_.authority, caller.user, command, caller.from); !may) {
     return done(HttpDenied(may.error(), IsFromPage(request)));
   }
   if (IsRangePath(request.path())) return RunRange(std::move(request), caller, std::move(done));
-  if (request.path() == kBatchPath) return RunBatch(request, caller, std::move(done));
+  if (request.path() == kBatchPath) return RunBatch(request, caller, turn, std::move(done));
   RunCommand(request, caller, std::move(done));
 }
 
@@ -56,7 +57,8 @@ void DataApi::RunCommand(const HttpRequest& request, const Caller& caller, Done 
                        });
 }
 
-void DataApi::RunBatch(const HttpRequest& request, const Caller& caller, Done done) const {
+void DataApi::RunBatch(const HttpRequest& request, const Caller& caller,
+                       const std::shared_ptr<BatchTurn>& turn, Done done) const {
   auto calls = ReadBatch(request, parts_.front->now().wall, parts_.traits_of);
   if (!calls) return done(calls.error());
   const auto id = HttpRequestId::Of(request, caller.user);
@@ -72,8 +74,9 @@ void DataApi::RunBatch(const HttpRequest& request, const Caller& caller, Done do
       call = std::unexpected(may.error());
     }
   }
-  const auto run = std::make_shared<BatchRun>(parts_.front, *std::move(calls), *std::move(session),
-                                              AcceptsFrames(request), std::move(done));
+  const auto run =
+      std::make_shared<BatchRun>(parts_.front, turn, *std::move(calls), *std::move(session),
+                                 AcceptsFrames(request), std::move(done));
   if (!has_gets || !parts_.admit_reply) return run->Begin(nullptr);
   parts_.admit_reply([run](std::unique_ptr<ReplyMemory::Charge> charge) {
     charge ? run->Begin(std::move(charge)) : run->Refuse(NoMemoryForReply());

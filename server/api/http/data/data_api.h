@@ -7,9 +7,11 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include "server/api/front.h"
+#include "server/api/http/data/batch_turn.h"
 #include "server/api/http/http_kv.h"
 #include "server/api/http/http_message.h"
 #include "server/auth/authority.h"
@@ -30,14 +32,16 @@ class DataApi {
   explicit DataApi(Parts parts) : parts_(std::move(parts)) {}
 
   static bool Takes(const HttpRequest& request);
-  // `done` is called at most once, perhaps from inside.
-  void Handle(HttpRequest request, const Caller& caller, Done done) const;
+  // `done` is called at most once, perhaps from inside. `turn` may be null.
+  void Handle(HttpRequest request, const Caller& caller, const std::shared_ptr<BatchTurn>& turn,
+              Done done) const;
 
   const TraitsOf& traits_of() const { return parts_.traits_of; }
 
  private:
   void RunCommand(const HttpRequest& request, const Caller& caller, Done done) const;
-  void RunBatch(const HttpRequest& request, const Caller& caller, Done done) const;
+  void RunBatch(const HttpRequest& request, const Caller& caller,
+                const std::shared_ptr<BatchTurn>& turn, Done done) const;
   void RunRange(HttpRequest request, const Caller& caller, Done done) const;
 
   const Parts parts_;

@@ -154,7 +154,9 @@ HttpReply RangeReply(const wire::ClientReply& reply, RangeKind kind, bool has_fr
   const auto page = wire::RowPage::Decode(reply.result);
   if (!page) return RefuseInJson(page.error());
   ReplyDocument document(has_frames, reply.result.size());
+  constexpr size_t kRowJsonBytesUsual = 256;
   JsonWriter json;
+  json.text()->reserve(page->rows.size() * kRowJsonBytesUsual);
   json.BeginObject();
   if (kind == RangeKind::kDelete) {
     json.Name("deleted").Integer(static_cast<int64_t>(page->changed));

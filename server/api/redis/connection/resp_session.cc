@@ -65,7 +65,7 @@ class RespSession final : public Session {
         clients_(options_.clients == nullptr ? &alone_ : options_.clients),
         parser_(options_.parser),
         pipeline_(front, outlet, options_.pipeline),
-        turn_(&clients_->turns(), outlet),
+        turn_(&clients_->turns(), [outlet] { outlet->Wake(); }),
         state_share_(options_.state_memory) {
     client_.peer_address = options_.peer_address;
     client_.local_address = options_.local_address;
@@ -126,10 +126,10 @@ class RespSession final : public Session {
         pipeline_.EndGathering();
         continue;
       }
-      const RespTurns::Command work{.bytes = *size,
-                                    .words = words.size(),
-                                    .unanswered = pipeline_.unanswered(),
-                                    .bytes_behind = input.size() - taken - *size};
+      const ClientTurns::Command work{.bytes = *size,
+                                      .words = words.size(),
+                                      .unanswered = pipeline_.unanswered(),
+                                      .bytes_behind = input.size() - taken - *size};
       if (!MayRunInTurn(now, command, work)) break;
       taken += *size;
       parsed_bytes_ += *size;
@@ -208,7 +208,7 @@ class RespSession final : public Session {
     return slot.value_or(RespSlot::kAll);
   }
 
-  bool MayRunInTurn(MonotonicTime now, const RespCommand* command, RespTurns::Command work) {
+  bool MayRunInTurn(MonotonicTime now, const RespCommand* command, ClientTurns::Command work) {
     if (command == nullptr || pipeline_.has_failed()) return true;
     if (const RespTransaction* const transaction = client_.transaction.get()) {
       if (RespIsQueued(client_, *command)) return true;
@@ -423,7 +423,7 @@ class RespSession final : public Session {
   RespClient client_;
   RespParser parser_;
   RespPipeline pipeline_;
-  RespTurns::Connection turn_;
+  ClientTurns::Connection turn_;
   uint64_t answered_ = 0;  // places whose replies turn_ has heard of
   bool is_held_ = false;   // the next command, by CLIENT PAUSE or until its turn
   MemoryShare state_share_;

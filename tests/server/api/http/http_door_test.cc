@@ -1,6 +1,7 @@
 // The HTTP door without a socket: every path, every split, and what is no HTTP.
 #include "server/api/http/http_door.h"
 
+#include <algorithm>
 #include <fstream>
 #include <map>
 #include <memory>
@@ -983,6 +984,70 @@ TEST(HttpKeys, OldClientsGetTheirReplyAndTheEnd) {
   front.Answer("value");
   EXPECT_TRUE(client.closed);
   EXPECT_THAT(client.sent, HasSubstr("Connection: close"));
+}
+
+class HttpTurnsTest : public testing::Test {
+ protected:
+  static constexpr size_t kKeys = 40;
+
+  HttpTurnsTest() { turns_.limits = {.light = 4, .burst = 8, .turn = 16}; }
+
+  static void SendBatch(Client* client) {
+    nlohmann::json batch = {{"bucket", "b"}};
+    for (size_t key = 0; key < kKeys; ++key) {
+      batch["operations"].push_back({{"op", "get"}, {"key", std::to_string(key)}});
+    }
+    const std::string body = batch.dump();
+    client->Feed(fmt::format(
+        "POST /batch HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{}",
+        body.size(), body));
+  }
+  // Returns the most requests that were in flight.
+  size_t AnswerAll() {
+    size_t most = 0;
+    for (; !front_.waiting.empty(); front_.Answer("v")) {
+      most = std::max(most, front_.waiting.size());
+    }
+    return most;
+  }
+  void MakeLoadersBusy() {
+    for (Client* const loader : {&first_, &second_}) SendBatch(loader);
+    EXPECT_EQ(AnswerAll(), 2 * kKeys);
+    for (Client* const loader : {&first_, &second_}) loader->Sent();
+  }
+  void ReadQuietly() {
+    quiet_.Feed("GET /kv/b/k HTTP/1.1\r\n\r\n");
+    AnswerAll();
+  }
+
+  FakeFront front_;
+  ClientTurns turns_;
+  Client first_{&front_, {.turns = &turns_}};
+  Client second_{&front_, {.turns = &turns_}};
+  Client quiet_{&front_, {.turns = &turns_}};
+};
+
+TEST_F(HttpTurnsTest, BatchesTakeTurnsOnlyBesideAQuietClient) {
+  MakeLoadersBusy();
+  MakeLoadersBusy();
+  ReadQuietly();
+  for (Client* const loader : {&first_, &second_}) SendBatch(loader);
+  EXPECT_EQ(front_.waiting.size(), 8U);
+  EXPECT_LT(AnswerAll(), kKeys);
+  for (Client* const loader : {&first_, &second_}) {
+    const std::string reply = loader->Sent();
+    EXPECT_EQ(nlohmann::json::parse(reply.substr(reply.find('{')))["results"].size(), kKeys);
+  }
+}
+
+TEST_F(HttpTurnsTest, ABatchEndsWithoutTheClientsThatHaveLeft) {
+  MakeLoadersBusy();
+  ReadQuietly();
+  for (Client* const loader : {&first_, &second_}) SendBatch(loader);
+  second_.Leave();
+  AnswerAll();
+  EXPECT_THAT(first_.Sent(), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(second_.Sent(), "");
 }
 
 }  // namespace

@@ -1,6 +1,4 @@
 // Busy connections take turns while a quiet one is there.
-#include "server/api/redis/connection/resp_turns.h"
-
 #include <chrono>
 #include <cstddef>
 #include <deque>
@@ -9,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/api/client_turns.h"
 #include "tests/server/api/redis/resp_fakes.h"
 
 namespace eddy::server {
@@ -102,7 +101,7 @@ TEST_F(RespTurnsTest, ALargeValueFillsATurnAndASingleSmallOneNeedsNone) {
 
 TEST_F(RespTurnsTest, ALargeReplyMakesTheNextCommandFillATurn) {
   BeginTurns();
-  RespTurns::Connection reader(&clients_.turns(), &connections_[1]);
+  ClientTurns::Connection reader(&clients_.turns(), [] {});
   reader.NoteReplies(1, 100'000);
   EXPECT_TRUE(reader.MayRun({}, {.bytes = 20, .words = 2}));
   EXPECT_FALSE(reader.MayRun({}, {.bytes = 20, .words = 2, .unanswered = 1}));

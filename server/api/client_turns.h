@@ -1,4 +1,4 @@
-// Busy Redis connections take turns while the node has a quiet one. Every queue behind the parser
+// Busy Redis and HTTP connections take turns while the node has a quiet one. Every queue behind the parser
 // serves its requests in order, so a quiet client waits for all work in flight. This class bounds
 // that work:
 //
@@ -28,21 +28,22 @@
 //     lets turns grow and overlap until they take 1.5 times as long.
 //
 // A node knows only its own clients. A loader at a node without quiet clients is not limited, and
-// neither are native and HTTP clients. One command, transaction or script is never divided here,
+// neither are native clients. One command, transaction or script is never divided here,
 // and a costly one with a short request and reply counts as one unit.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
-#include "server/net/session.h"
 
 namespace eddy::server {
 
-class RespTurns {
+class ClientTurns {
  public:
   // In units.
   struct Limits {
@@ -60,13 +61,14 @@ class RespTurns {
 
   class Connection {
    public:
-    // Borrows both. The outlet is woken when its turn comes.
-    Connection(RespTurns* turns, Outlet* outlet) : turns_(*turns), outlet_(*outlet) {}
+    // Borrows the turns. `wake` is called when its turn comes, perhaps from inside MayRun.
+    Connection(ClientTurns* turns, std::function<void()> wake)
+        : turns_(*turns), wake_(std::move(wake)) {}
     ~Connection();
     Connection(const Connection&) = delete;
     Connection& operator=(const Connection&) = delete;
 
-    // False: ask again after the next reply, or when the outlet is woken.
+    // False: ask again after the next reply, or when it is woken.
     [[nodiscard]] bool MayRun(MonotonicTime now, const Command& command);
     // All its input has run, and it waits for so many replies.
     void NoteWaiting(MonotonicTime now, size_t unanswered);
@@ -78,13 +80,13 @@ class RespTurns {
     bool has_used_turn() const { return used_ > 0; }
 
    private:
-    friend class RespTurns;
+    friend class ClientTurns;
 
     bool TakeFromTurn(MonotonicTime now, size_t units, size_t unanswered);
     bool IsBusy(MonotonicTime now);
 
-    RespTurns& turns_;
-    Outlet& outlet_;
+    ClientTurns& turns_;
+    std::function<void()> wake_;
     size_t reply_bytes_ = 0;  // of its last commands, on average
     size_t last_units_ = 0;
     size_t excess_ = 0;  // recent units beyond Limits::light
@@ -97,7 +99,7 @@ class RespTurns {
     uint64_t period_ = 0;
   };
 
-  RespTurns();
+  ClientTurns();
 
   // Ends the turns that take too long, and empties the line when the quiet clients have gone.
   void Tick(MonotonicTime now);

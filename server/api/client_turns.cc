@@ -1,4 +1,4 @@
-#include "server/api/redis/connection/resp_turns.h"
+#include "server/api/client_turns.h"
 
 #include <algorithm>
 #include <chrono>
@@ -8,7 +8,7 @@ namespace eddy::server {
 
 namespace {
 
-constexpr RespTurns::Limits kUsualTurnLimits = {.light = 32, .burst = 2048, .turn = 64};
+constexpr ClientTurns::Limits kUsualTurnLimits = {.light = 32, .burst = 2048, .turn = 64};
 constexpr size_t kBytesPerWorkUnit = 1024;
 constexpr size_t kWordsPerWorkUnit = 8;
 // As many commands as a connection has in flight without turns.
@@ -27,13 +27,13 @@ constexpr int64_t kTurnTimePercent = 150;
 
 }  // namespace
 
-RespTurns::Connection::~Connection() {
+ClientTurns::Connection::~Connection() {
   if (is_in_line_) std::erase(turns_.line_, this);
   // The next tick passes it on.
   if (has_turn()) turns_.Release(this);
 }
 
-bool RespTurns::Connection::MayRun(MonotonicTime now, const Command& command) {
+bool ClientTurns::Connection::MayRun(MonotonicTime now, const Command& command) {
   const size_t units = last_units_ = 1 + command.queued +
                                      (command.bytes + reply_bytes_) / kBytesPerWorkUnit +
                                      command.words / kWordsPerWorkUnit;
@@ -49,7 +49,7 @@ bool RespTurns::Connection::MayRun(MonotonicTime now, const Command& command) {
   return true;
 }
 
-bool RespTurns::Connection::TakeFromTurn(MonotonicTime now, size_t units, size_t unanswered) {
+bool ClientTurns::Connection::TakeFromTurn(MonotonicTime now, size_t units, size_t unanswered) {
   if (used_ >= granted_) {
     if (unanswered > 0 || is_in_line_) return false;
     EndTurn(now);
@@ -62,7 +62,7 @@ bool RespTurns::Connection::TakeFromTurn(MonotonicTime now, size_t units, size_t
   return true;
 }
 
-bool RespTurns::Connection::IsBusy(MonotonicTime now) {
+bool ClientTurns::Connection::IsBusy(MonotonicTime now) {
   if (const int64_t over = (now - excess_at_) / kExcessUnitLasts; over > 0) {
     excess_ -= std::min(excess_, static_cast<size_t>(over));
     excess_at_ += over * kExcessUnitLasts;
@@ -70,32 +70,32 @@ bool RespTurns::Connection::IsBusy(MonotonicTime now) {
   return excess_ > turns_.limits.burst;
 }
 
-void RespTurns::Connection::NoteWaiting(MonotonicTime now, size_t unanswered) {
+void ClientTurns::Connection::NoteWaiting(MonotonicTime now, size_t unanswered) {
   if (unanswered * last_units_ > turns_.limits.light || excess_ > turns_.limits.burst / 2) return;
   turns_.quiet_until_ = now + kQuietClientCountsFor;
 }
 
-void RespTurns::Connection::NoteReplies(size_t commands, size_t bytes) {
+void ClientTurns::Connection::NoteReplies(size_t commands, size_t bytes) {
   if (commands > 0) reply_bytes_ = (reply_bytes_ + bytes / commands) / 2;
 }
 
-void RespTurns::Connection::EndTurn(MonotonicTime now) {
+void ClientTurns::Connection::EndTurn(MonotonicTime now) {
   if (!has_turn()) return;
   if (period_ == turns_.period_ && has_used_turn()) turns_.Adapt(now - began_at_);
   turns_.Release(this);
   turns_.Grant(now);
 }
 
-RespTurns::RespTurns() : limits(kUsualTurnLimits) {}
+ClientTurns::ClientTurns() : limits(kUsualTurnLimits) {}
 
-void RespTurns::Tick(MonotonicTime now) {
+void ClientTurns::Tick(MonotonicTime now) {
   while (!running_.empty() && now >= running_.front()->began_at_ + kTurnTimeMax) {
     running_.front()->EndTurn(now);
   }
   Grant(now);
 }
 
-void RespTurns::Grant(MonotonicTime now) {
+void ClientTurns::Grant(MonotonicTime now) {
   const size_t budget = is_probing() ? limits.turn : budget_;
   while (!line_.empty() && (granted_ + limits.turn <= budget || now >= quiet_until_)) {
     Connection& next = *line_.front();
@@ -107,19 +107,19 @@ void RespTurns::Grant(MonotonicTime now) {
     running_.push_back(&next);
     granted_ += next.granted_;
     ++turns_taken_;
-    next.outlet_.Wake();
+    next.wake_();
   }
 }
 
-void RespTurns::Release(Connection* connection) {
+void ClientTurns::Release(Connection* connection) {
   granted_ -= std::exchange(connection->granted_, 0);
   connection->used_ = 0;
   std::erase(running_, connection);
 }
 
-bool RespTurns::is_probing() const { return period_ % kPeriodsPerProbe == 0; }
+bool ClientTurns::is_probing() const { return period_ % kPeriodsPerProbe == 0; }
 
-void RespTurns::Adapt(Duration turn_took) {
+void ClientTurns::Adapt(Duration turn_took) {
   samples_took_ += turn_took;
   // A probe costs throughput, so a slow one is short.
   const bool is_enough = samples_took_ >= kTurnTimeMax / 2;
