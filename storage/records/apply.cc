@@ -156,6 +156,13 @@ Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view store
   // The key's leader deletes a collection as a whole, and refuses to drop several values.
   if ((levels > 0 || may_be_part) &&
       std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
+    // Every change of a chunk also replaces a sibling of this record.
+    const auto is_seen = [&](const lattice::Sibling& sibling) { return seen.Covers(sibling.dot); };
+    if (!std::ranges::all_of(record->siblings(), is_seen)) {
+      return Fail(Code::kConflict,
+                  "the key has changed since that context, and holds or held a large collection, "
+                  "which can only be deleted whole; read it again, or leave the context out");
+    }
     record = DecodeRecord(stored);
     if (!record.has_value()) return std::unexpected(record.error());
     record->Delete(types::ContextOfLevels(levels));

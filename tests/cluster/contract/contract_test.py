@@ -63,6 +63,17 @@ class DataTest(unittest.TestCase):
         do("delete", bucket="py", key="late set", context=context)
         self.assertEqual(do("command", bucket="py", key="late set", words=["SCARD"]).answer, 1000)
 
+    def test_an_old_context_deletes_no_large_collection(self):
+        key = {"bucket": "py", "key": "grown set"}
+        for members in (["first"], range(500), ["last"]):
+            context = do("get", **key).context
+            do("command", **key, words=["SADD", *map(str, members)], w=3)
+            if members != ["first"]:
+                self.assertEqual(error_of("delete", **key, context=context), "conflict")
+        self.assertEqual(do("command", **key, words=["SCARD"]).answer, 502)
+        do("delete", **key, context=do("get", **key).context)
+        self.assertEqual(do("command", **key, words=["SCARD"]).answer, 0)
+
     def test_a_conditional_write_returns_its_version_and_its_context(self):
         for bucket in ("py", "bank"):
             first = do("put", bucket=bucket, key="if", value="1", if_absent=True)
