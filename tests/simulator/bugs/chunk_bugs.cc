@@ -27,6 +27,13 @@ void LeaveOutDeleteNote(std::string* encoded) {
       *lattice::Record::FromParts(std::move(context), record.siblings(), record.marks()));
 }
 
+void AddSweepNote(std::string* encoded) {
+  lattice::Record record = *storage::DecodeRecord(*encoded);
+  const auto note = types::DeletedDots::NotedIn(record.context()).NoteOfSweep(0);
+  record.Join(*lattice::Record::FromParts(note, {}));
+  *encoded = storage::EncodeRecord(record);
+}
+
 // `own`, in which each element that the edit leaves there, and that a chunk holds too, has a new
 // dot.
 template <class IsInChunk>
@@ -80,6 +87,7 @@ void PlantInChunkEdit(PlantedBug bug,
   }
   std::string& own = edit->others.front();
   if (bug == PlantedBug::kDeleteInSteps) return LeaveOutDeleteNote(&own);
+  if (bug == PlantedBug::kSweepEndsEarly) return AddSweepNote(&own);
   if (bug == PlantedBug::kExpiredChunkAlone) {
     if (OnlyDropsIncrements(*storage::DecodeRecord(own), *edit)) {
       edit->words = types::PackChunkEdit({});

@@ -78,6 +78,7 @@ enum class PlantedBug : uint16_t {
   kTreesMiscount,       // hash trees are kept as a bucket gets another number of replicas
   kEditForgets,         // an edit ends what others have added, as if its command had removed it
   kPromiseForgotten,    // an owner promises a round and does not note it
+  kSweepEndsEarly,      // the sweep of a large delete is noted as done while chunks are left
   kVotesForAll,         // an owner votes for changes that it promised to refuse
   kPopKeeps,            // whoever waits gets an element and leaves it there
   kWokenBlind,          // whoever is woken, since there is something, does not find it
@@ -418,6 +419,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "summary-skipped",
                         "tidying-copies",
                         "delete-in-steps",
+                        "sweep-ends-early",
                         "delete-begins-here",
                         "expired-chunk-alone",
                         "reserved-for-ever",
@@ -721,7 +723,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kEarlierReportCounts,  PlantedBug::kAllAcknowledge,
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
     PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated,
-    PlantedBug::kSetsNeedLeader};
+    PlantedBug::kSetsNeedLeader,       PlantedBug::kSweepEndsEarly};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -166,6 +166,7 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
       return true;
     case PlantedBug::kTidyingCopies:
     case PlantedBug::kDeleteInSteps:
+    case PlantedBug::kSweepEndsEarly:
     case PlantedBug::kDeleteBeginsHere:
     case PlantedBug::kExpiredChunkAlone:
       PlantInChunkEdit(

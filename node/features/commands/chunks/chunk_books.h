@@ -41,6 +41,9 @@ class ChunkBooks {
   void DoubtAllOf(std::string_view bucket);
   // Doubts a book that has counted the chunks without other dots than these.
   void NoteDeleted(const std::string& key, const types::DeletedDots& unswept);
+  // Both require that the key's book is taken. Its count has left a primary replica out.
+  void NotePartialCount(const std::string& key) { entries_.at(key).is_partial = true; }
+  bool HasPartialCount(const std::string& key) const { return entries_.at(key).is_partial; }
   // Doubts a book that has any chunks.
   void NoteEmpty(const std::string& key);
   // Another node's write has changed the chunk with this record key. A book that follows other
@@ -63,6 +66,7 @@ class ChunkBooks {
     std::unique_ptr<types::ChunkBook> book;
     bool taken = false;
     bool doubted = false;
+    bool is_partial = false;
     std::set<std::string> changed = {};  // chunks, since it was last taken
     size_t bytes = 0;                    // when it was given back
     size_t order_bytes = 0;              // of those

@@ -413,6 +413,18 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
       !run.KeyOf(key).large->unswept.empty() ||
       (scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key));
   RangePage::Range range = RangeOfChunks(key, from, run.reads.counts && !is_cleared);
+  // A chunk that a delete has seen may be on one primary replica alone, so only a count of all of
+  // them can end the sweep. No client waits for that.
+  if (const LargeKey& large = *run.KeyOf(key).large; run.reads.counts && !large.unswept.empty()) {
+    const auto is_reachable = [&](PeerIndex peer) { return context.peers.Reachable(peer); };
+    range.asks_everyone =
+        TendsItsKey(run) && std::ranges::all_of(scan.placement.replicas, is_reachable);
+    if (range.asks_everyone) {
+      scan.quorum.sloppy = false;
+    } else if (large.book != nullptr) {
+      indexes_.NotePartialCount(key);
+    }
+  }
   if (run.reads.orders) {
     range.rows_max = ChunksInOrderSlice(*run.KeyOf(key).large->book, from, node_.options.chunks);
   }
@@ -584,7 +596,8 @@ lattice::CausalContext ChunkReader::NotesOf(const Run& run, const Run::Key& key,
   if (!large.deferred.empty() || !edits.empty() || !large.tombstones.empty()) {
     notes = book.deleted().NoteOfDelete();
   }
-  if (!book.deleted().empty() && book.whole() && book.unswept().empty()) {
+  if (!book.deleted().empty() && book.whole() && book.unswept().empty() &&
+      !indexes_.HasPartialCount(key.key)) {
     notes.Join(std::exchange(book.deleted(), {}).NoteOfSweep(node_.topology.region().value));
   }
   return notes;
