@@ -346,8 +346,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     Replicate(context);
     return Progress(context);
   }
-  context.peers.Took(kSelf, Work::kWrite, context.now.monotonic - coordination_.origin.since,
-                     context.now.monotonic);
+  // A command has waited for other replicas before, which says nothing about this node's store.
+  const MonotonicTime asked_at = kind_ == Kind::kCommand ? begun_at_ : coordination_.origin.since;
+  context.peers.Took(kSelf, Work::kWrite, context.now.monotonic - asked_at, context.now.monotonic);
   if (batch_) {
     Replicate(context);
     return Progress(context);
