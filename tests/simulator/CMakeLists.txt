@@ -48,7 +48,7 @@ eddy_library(eddy_sim
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           rewind/ledger.cc rewind/page_bugs.cc rewind/rewind_judge.cc rewind/rewind_plan.cc rewind/row_history.cc rewind/sim_undo.cc
-          operator/careless_operator.cc operator/drawn_states.cc operator/thin_writes.cc
+          operator/careless_operator.cc operator/drawn_states.cc operator/thin_reads.cc operator/thin_writes.cc
           operator/operated_cluster.cc operator/operated_keys.cc operator/operator_checks.cc operator/operator_world.cc operator/sim_admin.cc
           rows/row_clients.cc rows/sim_rows.cc workload.cc
   LINKS eddy_server eddy_rows eddy_admission eddy_backup_reader eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)

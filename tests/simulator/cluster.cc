@@ -44,6 +44,12 @@ std::vector<SimKey> MakeKeys(const Plan& plan, const ring::Layout& layout) {
   return keys;
 }
 
+// The gate and the marker have nothing to do in other runs, and would only cost time.
+Plan WithAdmin(Plan plan) {
+  plan.has_admin = plan.MembersChange() || plan.replicas_change;
+  return plan;
+}
+
 // Of buckets that the checker does not know.
 bool IsOfAnotherBucket(std::string_view key) {
   const std::string_view bucket = storage::DecodeKey(key)->bucket;
@@ -62,7 +68,7 @@ void Cluster::PutOnRing(SimKey* key, const ring::Layout& layout) {
 }
 
 Cluster::Cluster(const RunOptions& options)
-    : Machines(DrawPlan(options.plan), options.bug, options.listener),
+    : Machines(WithAdmin(DrawPlan(options.plan)), options.bug, options.listener),
       length_(options.length),
       keys_(MakeKeys(plan_, layout_)),
       checker_(&world_, plan_, keys_),
@@ -83,7 +89,8 @@ Cluster::Cluster(const RunOptions& options)
         [this](KeyIndex key, std::span<const lattice::Dot> dots) { return CopiesOf(key, dots); });
   }
   checker_.SetLayouts({.oldest_in_use = std::bind_front(&Cluster::OldestLayoutInUse, this),
-                       .has_moved_since = std::bind_front(&Cluster::HasMovedSince, this)});
+                       .has_moved_since = std::bind_front(&Cluster::HasMovedSince, this),
+                       .first_place = std::bind_front(&Cluster::FirstPlaceOf, this)});
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
   const auto fail = [this](std::string what) {
@@ -290,7 +297,9 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
 
 uint64_t Cluster::OldestLayoutInUse() const {
   uint64_t oldest = layouts_.empty() ? 0 : layouts_.rbegin()->first;
-  for (const auto& node : nodes_) oldest = std::min(oldest, node->oldest_layout().value_or(oldest));
+  for (const auto& node : nodes_) {
+    if (node->routing()) oldest = std::min(oldest, node->routing()->oldest().version());
+  }
   return oldest;
 }
 
@@ -309,6 +318,19 @@ bool Cluster::HasMovedSince(KeyIndex key, uint64_t version) const {
     lists.insert(std::move(list));
   }
   return lists.size() > 1;
+}
+
+size_t Cluster::FirstPlaceOf(KeyIndex key, NodeIndex node) const {
+  if (layouts_.empty()) return 0;
+  SimKey named = keys_[key.value];
+  size_t first = kNodesMax;
+  for (auto each = layouts_.lower_bound(OldestLayoutInUse()); each != layouts_.end(); ++each) {
+    PutOnRing(&named, each->second);
+    const auto place = std::ranges::find(named.walk, node);
+    if (place != named.walk.end())
+      first = std::min(first, static_cast<size_t>(place - named.walk.begin()));
+  }
+  return first;
 }
 
 void Cluster::Learnt(NodeIndex at, const ring::LayoutHistory& layouts) {

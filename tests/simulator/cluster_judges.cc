@@ -11,6 +11,7 @@
 #include <fmt/core.h>
 
 #include "model/types/structures/blind_additions.h"
+#include "server/config/cluster_buckets.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
@@ -30,7 +31,11 @@ bool Cluster::HasFormed(bool patient) const {
 
 void Cluster::AskEdits() {
   if (!plan_.edits || !edits_.watches()) return;
-  edits_begun_ |= HasFormed(edits_.calm());
+  // Increments have one order from the end of the last join.
+  const auto has_all_members = [&] {
+    return layouts_.at(OldestLayoutInUse()).members().size() == plan_.nodes;
+  };
+  edits_begun_ |= HasFormed(edits_.calm()) && (!edits_.calm() || has_all_members());
   if (!edits_begun_) return;
   for (uint64_t left = random_.Below(4); left > 0; --left) {
     for (EditJudge::Ask& ask : edits_.Draw(world_.now)) {
@@ -134,7 +139,7 @@ bool Cluster::BringLateChunk() {
 void Cluster::CheckEdits() {
   if (!plan_.edits || !edits_.watches()) return;
   RuleTally& rules = world_.rules;
-  const bool is_kept = rules.ChecksData("counters and sets are kept", KeptAllWrites());
+  const bool is_kept = rules.ChecksData("counters and sets are kept", KeptAllWritesInTheEnd());
   if (edits_.strict() &&
       rules.ChecksData("strict increments and SETNX see earlier writes", is_kept) &&
       !locks_.wrong().empty()) {
@@ -152,6 +157,13 @@ bool Cluster::KeptAllWrites() const {
   const auto& faults = faults_->counts();
   return faults[static_cast<size_t>(Fault::kWipe)] <= 1 &&
          faults[static_cast<size_t>(Fault::kRollback)] == 0;
+}
+
+bool Cluster::KeptAllWritesInTheEnd() const {
+  const cluster::Settings& settings = nodes_.front()->settings();
+  return KeptAllWrites() ||
+         (faults_->counts()[static_cast<size_t>(Fault::kRollback)] == 0 &&
+          server::LostBucketsOf(settings).losses.empty() && server::LostZonesOf(settings).empty());
 }
 
 void Cluster::AskRegisters() {
@@ -198,7 +210,7 @@ void Cluster::ReadAfterTransactions() {
 
 void Cluster::CheckTransactions() {
   if (!plan_.transactions) return;
-  const bool is_kept = world_.rules.ChecksData("transactions are kept", KeptAllWrites());
+  const bool is_kept = world_.rules.ChecksData("transactions are kept", KeptAllWritesInTheEnd());
   const std::string wrong = transactions_.Check(LastVotes(transactions_.keys()), is_kept);
   if (!wrong.empty()) checker_.Fail(wrong);
 }
@@ -206,7 +218,8 @@ void Cluster::CheckTransactions() {
 void Cluster::CheckRegisters() {
   if (!plan_.registers) return;
   const std::vector<std::string> last = LastVotes(registers_.keys());
-  const bool is_kept = world_.rules.ChecksData("linearizable keys are kept", KeptAllWrites());
+  const bool is_kept =
+      world_.rules.ChecksData("linearizable keys are kept", KeptAllWritesInTheEnd());
   for (size_t key = 0; key < last.size(); ++key) {
     const std::string wrong = registers_.CheckFinal(key, last[key], is_kept);
     if (!wrong.empty()) return checker_.Fail(wrong);

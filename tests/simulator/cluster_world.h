@@ -146,6 +146,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // At most one disk was lost, so every write with two copies has kept one. Corruption strikes only
   // the keys of `checker_`.
   bool KeptAllWrites() const;
+  // Once the ring has settled: so did any further losses, unless the cluster has marked one.
+  bool KeptAllWritesInTheEnd() const;
   // Whether the violations of Redis clients, tables and restores count. A plan with tables loses no
   // more disks than they must survive.
   bool ChecksFrontEnds() const { return plan_.tables || KeptAllWrites(); }
@@ -159,6 +161,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // As in Checker::Layouts.
   uint64_t OldestLayoutInUse() const;
   bool HasMovedSince(KeyIndex key, uint64_t version) const;
+  size_t FirstPlaceOf(KeyIndex key, NodeIndex node) const;
   Checker::Copies CopiesOf(KeyIndex key, std::span<const lattice::Dot> dots) const;
   // If this node is the first to know of a decision: a majority of the machines has accepted it.
   void CheckVotes(NodeIndex at);

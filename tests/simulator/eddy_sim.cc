@@ -69,6 +69,7 @@ struct Options {
   bool rewind = false;
   bool has_operator = false;
   bool thin_writes = false;
+  bool thin_reads = false;
   bool drawn_states = false;
   bool tables = false;
   bool streams = false;
@@ -129,6 +130,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.sickness = options.sickness;
   run.plan.carts = options.carts || IsOfCarts(run.bug);
   if (options.thin_writes) run.plan.aim = Aim::kThinWrites;
+  if (options.thin_reads) run.plan.aim = Aim::kThinReads;
   if (options.drawn_states) run.plan.aim = Aim::kDrawnStates;
   run.plan.has_operator =
       options.has_operator || run.plan.aim != Aim::kNone || IsOfOperators(run.bug);
@@ -232,6 +234,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.carts) command += " --carts";
   if (run.plan.has_operator && run.plan.aim == Aim::kNone) command += " --operator";
   if (run.plan.aim == Aim::kThinWrites) command += " --thin-writes";
+  if (run.plan.aim == Aim::kThinReads) command += " --thin-reads";
   if (run.plan.aim == Aim::kDrawnStates) command += " --drawn-states";
   if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
@@ -494,17 +497,20 @@ void AddFaultOptions(CLI::App* app, Options* options) {
                  "--linearizable", "--focus", "--rewind", "--only", "--without");
   app->add_flag("--thin-writes", options->thin_writes,
                 "Like --operator, with writes on only two nodes, whose loss must be marked");
+  app->add_flag("--thin-reads", options->thin_reads,
+                "Like --operator, with reads during moves from the replicas that lack a write")
+      ->excludes("--thin-writes");
   app->add_flag("--drawn-states", options->drawn_states,
                 "Like --operator, with several members down, lost or full after a few orders")
-      ->excludes("--thin-writes");
+      ->excludes("--thin-writes", "--thin-reads");
   for (CLI::Option* const other : app->get_option("--operator")->get_excludes()) {
-    other->excludes("--thin-writes", "--drawn-states");
+    other->excludes("--thin-writes", "--thin-reads", "--drawn-states");
   }
   app->add_flag("--carts", options->carts,
                 "Check that every side of a partition takes additions, and that they are kept")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus", "--rewind", "--only", "--without", "--operator",
-                 "--sickness", "--connections", "--thin-writes", "--drawn-states");
+                 "--sickness", "--connections", "--thin-writes", "--thin-reads", "--drawn-states");
   app->add_flag("--restarts-behind-cut", options->restarts_behind_cut,
                 "Restart the node that a split leaves with one neighbour")
       ->needs("--regions");
@@ -604,9 +610,10 @@ struct WeightedFlags {
 
 // Most faults were found in changes of members, so the operator's modes get three quarters.
 constexpr auto kHuntedModes = std::to_array<WeightedFlags>({
-    {"--thin-writes", 25},
-    {"--drawn-states", 25},
-    {"--operator", 25},
+    {"--thin-writes", 20},
+    {"--thin-reads", 15},
+    {"--drawn-states", 20},
+    {"--operator", 20},
     {"", 7},
     {"--log", 3},
     {"--linearizable", 2},

@@ -294,7 +294,8 @@ struct Plan {
       false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
   bool rewinds = false;       // tests/simulator/rewind/rewind_judge.h
   bool has_ledger = false;    // tests/simulator/rewind/ledger.h
-  bool has_operator = false;  // tests/simulator/operator/sim_admin.h
+  bool has_admin = false;     // tests/simulator/operator/sim_admin.h
+  bool has_operator = false;  // the settings define the buckets; requires `has_admin`
   bool connections = false;   // tests/simulator/redis/connection_plan.h
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
@@ -341,7 +342,7 @@ struct Plan {
 };
 
 // What a run with an operator concentrates on (tests/simulator/operator/operator_world.h).
-enum class Aim : uint8_t { kNone, kThinWrites, kDrawnStates };
+enum class Aim : uint8_t { kNone, kThinWrites, kThinReads, kDrawnStates };
 
 struct PlanOptions {
   uint64_t seed = 1;

@@ -14,7 +14,10 @@ cluster::View MoveBugs::FirstView(cluster::View view) const {
 }
 
 void MoveBugs::NoteOrder(const ring::LayoutChange& change) {
-  if (bug_ == PlantedBug::kJoinOrderRepeated && change.admits()) repeated_.push_back(change);
+  if (bug_ == PlantedBug::kJoinOrderRepeated && change.admits() &&
+      std::ranges::count(repeated_, change) == 0) {
+    repeated_.push_back(change);
+  }
 }
 
 void MoveBugs::PlantInNotice(const ring::LayoutHistory& layouts, wire::MoveNotice* notice) {

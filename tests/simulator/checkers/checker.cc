@@ -1,6 +1,7 @@
 #include "tests/simulator/checkers/checker.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <fmt/core.h>
@@ -70,22 +71,19 @@ WallTime Checker::Fastest(VirtualTime at) const {
          WrongAtMost(at);
 }
 
-uint64_t Checker::LossesAt(KeyIndex key, NodeIndex node) const {
-  const storage::Durability durability =
-      BucketOf(key).durability.value_or(storage::Durability::kSync);
-  uint64_t losses = disks_lost_[node.value];
-  if (durability != storage::Durability::kSync) losses += powers_lost_[node.value];
-  if (durability == storage::Durability::kMemory) losses += processes_lost_[node.value];
-  return losses;
+void Checker::NoteLoss(NodeIndex node, storage::Durability least) {
+  for (KeyIndex key; key.value < keys_.size(); ++key.value) {
+    if (BucketOf(key).durability.value_or(storage::Durability::kSync) < least) continue;
+    const std::vector<NodeIndex>& walk = sim_keys_[key.value].walk;
+    const auto place = static_cast<size_t>(std::ranges::find(walk, node) - walk.begin());
+    ++keys_[key.value].losses[layouts_ ? layouts_->first_place(key, node) : place];
+  }
 }
 
 uint64_t Checker::LossesOf(KeyIndex key, uint8_t n) const {
-  // Where lists change, any node may have been of the n.
-  if (plan_.MembersChange() || Moves(key)) return AllLossesOf(key);
-  const std::vector<NodeIndex>& walk = sim_keys_[key.value].walk;
   uint64_t losses = 0;
-  for (size_t place = 0; place < n && place < walk.size(); ++place) {
-    losses += LossesAt(key, walk[place]);
+  for (const auto& [place, count] : keys_[key.value].losses) {
+    if (place < n || Moves(key)) losses += count;
   }
   return losses;
 }
@@ -97,15 +95,11 @@ bool Checker::MeetsMove(const Operation& operation) const {
   return layouts_->has_moved_since(operation.key, oldest);
 }
 
-uint64_t Checker::AllLossesOf(KeyIndex key) const {
-  uint64_t losses = 0;
-  for (uint8_t node = 0; node < plan_.nodes; ++node) losses += LossesAt(key, NodeIndex{node});
-  return losses;
-}
+uint64_t Checker::AllLossesOf(KeyIndex key) const { return LossesOf(key, UINT8_MAX); }
 
-void Checker::ProcessLost(NodeIndex node) { ++processes_lost_[node.value]; }
-void Checker::PowerLost(NodeIndex node) { ++powers_lost_[node.value]; }
-void Checker::DiskLost(NodeIndex node) { ++disks_lost_[node.value]; }
+void Checker::ProcessLost(NodeIndex node) { NoteLoss(node, storage::Durability::kMemory); }
+void Checker::PowerLost(NodeIndex node) { NoteLoss(node, storage::Durability::kOs); }
+void Checker::DiskLost(NodeIndex node) { NoteLoss(node, storage::Durability::kSync); }
 
 void Checker::RecordLost(std::string_view key) {
   ++keys_[key_by_encoded_.at(key)].rots;

@@ -58,7 +58,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -143,6 +142,8 @@ class Checker {
     std::function<uint64_t()> oldest_in_use;  // by any node
     // Whether the key has other replicas by any later layout than by this one.
     std::function<bool(KeyIndex key, uint64_t version)> has_moved_since;
+    // The node's best place in the key's preference list by any layout in use, counted from 0.
+    std::function<size_t(KeyIndex key, NodeIndex node)> first_place;
   };
   void SetLayouts(Layouts layouts) { layouts_ = std::move(layouts); }
   // Hears of each acknowledged write or delete, which has replaced all of `context` but `own`.
@@ -233,6 +234,8 @@ class Checker {
     std::vector<std::pair<uint64_t, lattice::CausalContext>> reapings;
     lattice::CausalContext reaped;
     uint64_t rots = 0;
+    // How often a node has lost its copy, by its place in the preference list at that time.
+    std::map<size_t, uint64_t> losses;
   };
 
   struct DotHash {
@@ -255,7 +258,8 @@ class Checker {
   bool MustMeet(std::string_view rule, const Fact& fact, const Operation& operation,
                 uint8_t owners) const;
   bool ShowsAll(const Operation& operation) const;
-  uint64_t LossesAt(KeyIndex key, NodeIndex node) const;
+  // The node has lost the keys whose buckets have this durability, or a weaker one.
+  void NoteLoss(NodeIndex node, storage::Durability least);
   uint64_t LossesOf(KeyIndex key, uint8_t n) const;
   uint64_t AllLossesOf(KeyIndex key) const;
   // How many of those behind a fact are sure to be in the preference list of its key now.
@@ -302,9 +306,6 @@ class Checker {
   std::vector<Operation> operations_;
   std::vector<Key> keys_;
   std::unordered_map<lattice::Dot, std::pair<uint32_t, uint32_t>, DotHash> dots_;  // lookup only
-  std::array<uint64_t, kNodesMax> disks_lost_{};
-  std::array<uint64_t, kNodesMax> powers_lost_{};
-  std::array<uint64_t, kNodesMax> processes_lost_{};
   bool hints_delivered_ = false;
   std::optional<uint8_t> replicas_settled_;
   uint64_t histories_ = 0;  // that may have begun, on all nodes together

@@ -18,6 +18,7 @@ namespace eddy::sim {
 namespace {
 
 constexpr size_t kCopiesPromised = 2;
+constexpr uint64_t kHashOfDeletes = 0;
 
 // Empty if that region does not store the key by this layout.
 std::vector<NodeId> ReplicasInRegion(const ring::Layout& layout, const std::string& region_name,
@@ -62,6 +63,13 @@ void CopyChecker::Spread::LimitTo(const Spread& other) {
   zones = std::min(zones, other.zones);
 }
 
+bool CopyChecker::Write::IsIn(const lattice::Record& record) const {
+  const auto is_deleted = [&](const lattice::Sibling& sibling) {
+    return is_delete && context.Covers(sibling.dot);
+  };
+  return record.context().Covers(context) && std::ranges::none_of(record.siblings(), is_deleted);
+}
+
 CopyChecker::CopyChecker(World* world, const Plan* plan,
                          const std::vector<std::unique_ptr<SimNode>>* nodes,
                          std::function<void(std::string)> fail)
@@ -74,13 +82,20 @@ CopyChecker::Excuses CopyChecker::ExcusesNow(const std::string& key) {
 void CopyChecker::Submitted(const SimNode& at, uint64_t ticket,
                             const wire::ClientRequest& request) {
   const auto* const put = std::get_if<wire::PutAction>(&request.action);
-  if (put == nullptr || !wire::CheckRequest(request)) return;
+  const auto* const remove = std::get_if<wire::DeleteAction>(&request.action);
+  if ((put == nullptr && remove == nullptr) || !wire::CheckRequest(request)) return;
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   Attempt attempt{.bucket = request.bucket,
                   .key = request.key,
                   .encoded_key = storage::EncodeKey({token.value, request.bucket, request.key}),
-                  .value_hash = Hash64(put->value),
+                  .value_hash = put != nullptr ? Hash64(put->value) : kHashOfDeletes,
+                  .deleted = {},
                   .before = {}};
+  if (remove != nullptr) {
+    auto seen = wire::DecodeContextToken(remove->context, request.bucket, request.key);
+    if (!seen || seen->empty()) return;
+    attempt.deleted = *std::move(seen);
+  }
   attempt.before = ExcusesNow(attempt.encoded_key);
   // A retry may get the reply of an earlier attempt.
   if (!request.id.IsNone()) {
@@ -98,31 +113,34 @@ void CopyChecker::Answered(const SimNode& at, uint64_t ticket, const wire::Clien
   const bool syncs =
       bucket.durability.value_or(plan_.node.durability) == storage::Durability::kSync;
   auto context = wire::DecodeContextToken(reply.context, attempt.bucket, attempt.key);
+  if (attempt.deleted) context = *attempt.deleted;
   if (bucket.one_order() || !syncs || !context || context->empty()) return;
 
   // Attempts in two regions do not tell which one has been acknowledged.
   const std::set<std::string>& regions = keys_[key].regions[attempt.value_hash];
   const Excuses now = ExcusesNow(key);
-  if (!world_.rules.ChecksData("a put is on two machines",
-                               regions.size() == 1 && now.losses == attempt.before.losses)) {
+  if (!world_.rules.ChecksData(
+          attempt.deleted ? "a delete is on two machines" : "a put is on two machines",
+          regions.size() == 1 && now.losses == attempt.before.losses)) {
     return;
   }
-  Put put{.context = *std::move(context),
-          .region = *regions.begin(),
-          .promised = SpreadOfReplicas(at, *regions.begin(), key)};
-  if (put.promised.machines < kCopiesPromised) return;
-  if (put.promised.zones == kCopiesPromised &&
-      !world_.rules.ChecksData("a put is in two zones, or is counted as in one",
+  Write write{.context = *std::move(context),
+              .is_delete = attempt.deleted.has_value(),
+              .region = *regions.begin(),
+              .promised = SpreadOfReplicas(at, *regions.begin(), key)};
+  if (write.promised.machines < kCopiesPromised) return;
+  if (write.promised.zones == kCopiesPromised &&
+      !world_.rules.ChecksData("a write is in two zones, or is counted as in one",
                                now.writes_in_one_zone == attempt.before.writes_in_one_zone)) {
-    put.promised.zones = 1;
+    write.promised.zones = 1;
   }
-  Check(key, put, RecordsOf(key), at, "acknowledged");
-  std::vector<Put>& puts = keys_[key].puts;
-  std::erase_if(puts, [&](const Put& earlier) {
-    return earlier.region == put.region && earlier.promised.zones <= put.promised.zones &&
-           put.context.Covers(earlier.context);
+  Check(key, write, RecordsOf(key), at, "acknowledged");
+  std::vector<Write>& writes = keys_[key].writes;
+  std::erase_if(writes, [&](const Write& earlier) {
+    return earlier.region == write.region && earlier.promised.zones <= write.promised.zones &&
+           write.context.Covers(earlier.context) && (write.is_delete || !earlier.is_delete);
   });
-  puts.push_back(std::move(put));
+  writes.push_back(std::move(write));
 }
 
 void CopyChecker::NoteVerb(const SimNode& at, const storage::StoreVerb& verb) {
@@ -134,13 +152,16 @@ void CopyChecker::NoteVerb(const SimNode& at, const storage::StoreVerb& verb) {
   if (const auto* const put = std::get_if<storage::PutVerb>(&verb.action)) {
     found->second.regions[Hash64(put->sibling.value)].insert(RegionInRing(at, nodes_));
   }
+  if (std::holds_alternative<storage::DeleteVerb>(verb.action)) {
+    found->second.regions[kHashOfDeletes].insert(RegionInRing(at, nodes_));
+  }
   const auto* const remove = std::get_if<storage::RemoveVerb>(&verb.action);
   if (remove == nullptr || remove->dry_run) return;
   if (remove->is_garbage) return NoteLostRecord(verb.key);
   const std::string& region = RegionInRing(at, nodes_);
   const Spread replicas = SpreadOfReplicas(at, region, verb.key);
-  for (Put& put : found->second.puts) {
-    if (put.region == region) put.promised.LimitTo(replicas);
+  for (Write& write : found->second.writes) {
+    if (write.region == region) write.promised.LimitTo(replicas);
   }
   removed_keys_[at.id()].push_back(verb.key);
 }
@@ -150,13 +171,13 @@ void CopyChecker::Committed(const SimNode& at) {
   if (removed.empty()) return;
   for (const std::string& key : removed.mapped()) {
     const Key& state = keys_.at(key);
-    if (state.puts.empty() && state.losses == 0) continue;
+    if (state.writes.empty() && state.losses == 0) continue;
     if (!world_.rules.ChecksData("hint deliveries and handovers keep two copies",
-                                 !state.puts.empty())) {
+                                 !state.writes.empty())) {
       continue;
     }
     const Records records = RecordsOf(key);
-    for (const Put& put : state.puts) Check(key, put, records, at, "deleted a copy of");
+    for (const Write& write : state.writes) Check(key, write, records, at, "deleted a copy of");
   }
 }
 
@@ -164,14 +185,14 @@ void CopyChecker::NoteLostDisk(const SimNode& node) {
   ++lost_disks_;
   for (auto& [key, state] : keys_) {
     const lattice::Record lost = node.Kept(key, hint_owners_);
-    state.losses += std::erase_if(
-        state.puts, [&](const Put& put) { return lost.context().Covers(put.context); });
+    state.losses +=
+        std::erase_if(state.writes, [&](const Write& write) { return write.IsIn(lost); });
   }
 }
 
 void CopyChecker::NoteLostRecord(const std::string& key) {
   Key& state = keys_[key];
-  state.puts.clear();
+  state.writes.clear();
   ++state.losses;
 }
 
@@ -202,22 +223,21 @@ CopyChecker::Records CopyChecker::RecordsOf(const std::string& key) const {
   return records;
 }
 
-void CopyChecker::Check(const std::string& key, const Put& put, const Records& records,
+void CopyChecker::Check(const std::string& key, const Write& write, const Records& records,
                         const SimNode& at, std::string_view event) const {
   std::vector<NodeId> holders;
   std::string names;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     const SimNode& node = *nodes_[i];
-    if (!records[i].context().Covers(put.context) || RegionInRing(node, nodes_) != put.region)
-      continue;
+    if (!write.IsIn(records[i]) || RegionInRing(node, nodes_) != write.region) continue;
     holders.push_back(node.id());
     names += " " + node.name();
   }
   const Spread spread = SpreadOf(holders);
-  if (spread.machines >= put.promised.machines && spread.zones >= put.promised.zones) return;
+  if (spread.machines >= write.promised.machines && spread.zones >= write.promised.zones) return;
   const auto named = storage::DecodeKey(key);
   fail_(fmt::format("copies: {} has {} {}/{} {}, which is now on {} machines in {} zones:{}",
-                    at.name(), event, named->bucket, named->key, Describe(put.context),
+                    at.name(), event, named->bucket, named->key, Describe(write.context),
                     spread.machines, spread.zones, names));
 }
 

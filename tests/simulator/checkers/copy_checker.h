@@ -1,13 +1,14 @@
-// Checks that an acknowledged put is on two machines in two zones, and stays so whenever a node
+// Checks that an acknowledged write is on two machines in two zones, and stays so whenever a node
 // deletes a hint or hands a record over. The marks of loss rely on that, because the loss of one
 // machine or zone marks nothing. It reads the disks, so it needs no loss to see a missing copy, and
 // it runs during faults and moves, in every kind of world.
 //
-// It follows the synced puts with w > 1 of eventually consistent buckets, in the region of their
-// coordinator. A later write that has seen a put counts as its copy. A put is promised less:
+// It follows the synced puts, and deletes with a context, that have w > 1 in eventually consistent
+// buckets, in the region of their coordinator. A later write that has seen a write counts as its
+// copy. A write is promised less:
 //
 //   - one machine or zone, once all replicas of its key have been on one;
-//   - one zone, if a node has counted a write in one zone while the put was under way;
+//   - one zone, if a node has counted a write in one zone while the write was under way;
 //   - nothing, once a disk has lost a copy of it, or the key's tombstone has been removed.
 #pragma once
 
@@ -16,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -61,7 +63,7 @@ class CopyChecker {
 
     void LimitTo(const Spread& other);
   };
-  // If these counts differ between a put's first attempt and its reply, they excuse it.
+  // If these counts differ between a write's first attempt and its reply, they excuse it.
   struct Excuses {
     uint64_t losses = 0;
     uint64_t writes_in_one_zone = 0;
@@ -71,17 +73,22 @@ class CopyChecker {
     std::string key;
     std::string encoded_key;
     uint64_t value_hash = 0;
+    std::optional<lattice::CausalContext> deleted;  // nullopt: it is a put
     Excuses before;
   };
-  struct Put {
+  struct Write {
     lattice::CausalContext context;
+    bool is_delete = false;
     std::string region;
     Spread promised;
+
+    bool IsIn(const lattice::Record& record) const;
   };
   struct Key {
-    std::vector<Put> puts;
+    std::vector<Write> writes;
     uint64_t losses = 0;
-    // By the hash of a value: the regions whose nodes have coordinated its put.
+    // By the hash of a value: the regions whose nodes have coordinated its put. Deletes
+    // share one entry.
     std::map<uint64_t, std::set<std::string>> regions;
   };
   using Records = std::vector<lattice::Record>;  // by node: what it has of one key
@@ -91,7 +98,7 @@ class CopyChecker {
   // The least by any layout that the node may use.
   Spread SpreadOfReplicas(const SimNode& at, const std::string& region, std::string_view key) const;
   Records RecordsOf(const std::string& key) const;
-  void Check(const std::string& key, const Put& put, const Records& records, const SimNode& at,
+  void Check(const std::string& key, const Write& write, const Records& records, const SimNode& at,
              std::string_view event) const;
 
   World& world_;

@@ -40,9 +40,8 @@ bool IsCalm(const Plan& plan) {
   // What a first owner has no room for goes to another one, and then two act.
   const bool crowded =
       plan.transactions && plan.node.operations_max < node::NodeOptions().operations_max;
-  return !plan.MembersChange() && !crowded &&
-         std::ranges::none_of(plan.faults.every,
-                              [](const auto& every) { return every.has_value(); });
+  return !crowded && std::ranges::none_of(plan.faults.every,
+                                          [](const auto& every) { return every.has_value(); });
 }
 
 }  // namespace

@@ -1,9 +1,13 @@
 #include "tests/simulator/checkers/settings_judge.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "server/admin/changes/loss_list.h"
+#include "server/insight/settings/lost_buckets.h"
+#include "server/insight/settings/lost_zones.h"
 #include "tests/simulator/tables/sim_tables.h"
 
 namespace eddy::sim {
@@ -35,7 +39,13 @@ std::string SettingsJudge::Learnt(const cluster::Settings& settings) {
     return fmt::format("there are two settings of version {}", version);
   if (!fresh) return {};
   const cluster::SettingsOrder& last = settings.made().back().order;
-  if (!given_.contains(last.id) && !last.id.starts_with(kTableOrderPrefix))
+  const auto is_record = [](const cluster::SettingsChange& change) {
+    return change.name == server::LossList::kSetting ||
+           change.name == insight::LostBuckets::kSetting ||
+           change.name == insight::kLostZonesSetting;
+  };
+  if (!given_.contains(last.id) && !last.id.starts_with(kTableOrderPrefix) &&
+      !std::ranges::all_of(last.changes, is_record))
     return fmt::format("no client has set {}", last.id);
   const auto before = versions_.find(version - 1);
   if (before == versions_.end()) return {};

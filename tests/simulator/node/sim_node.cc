@@ -169,7 +169,7 @@ bool SimNode::Start() {
   node_ = std::make_unique<node::Node>(options, buckets_, member_,
                                        move_bugs_.FirstView(cluster_->View()), *std::move(identity),
                                        random_.Fork());
-  if (cluster_->layouts() != nullptr) oldest_layout_ = cluster_->layouts()->oldest().version();
+  if (cluster_->layouts() != nullptr) routing_ = *cluster_->layouts();
   node_->NoRoom(disk_full_);
   if (setting_.plan->seed % 2 == 1) node_->SetKeyEvents(&subscriber_);
   node_->SetLocalReader(
@@ -188,7 +188,7 @@ bool SimNode::Start() {
     return seed % 4 == 1 && Hash64(key, seed) % 2 == 0 ? kValueBytesMax : 0;
   });
   MakeServer();
-  if (setting_.plan->has_operator) {
+  if (setting_.plan->has_admin) {
     admin_ = std::make_unique<SimAdmin>(cluster_.get(), node_.get(), &engine_, setting_.bug,
                                         random_.Fork());
   }
@@ -228,7 +228,7 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
   view_ = cluster_->views();
   settings_told_ = settings().version();
   regions_told_ = cluster_->has_regions();
-  report_ = {};
+  report_ = arrived_report_ = {};
 }
 
 void SimNode::MakeServer() {
@@ -552,7 +552,10 @@ void SimNode::OnEvent(const Event& event) {
     case Event::Kind::kTick:
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
-      if (admin_ && views_.empty()) admin_->Tick(ProcessNow());
+      if (admin_ && views_.empty()) {
+        admin_->Tick(ProcessNow());
+        FollowReport();
+      }
       for (const ring::LayoutChange& order : move_bugs_.RepeatedOrders()) {
         static_cast<void>(cluster_->Order({&order, 1}));
       }
@@ -636,21 +639,26 @@ void SimNode::TakeView() {
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
-  if (news.view.layouts) oldest_layout_ = news.view.layouts->oldest().version();
+  if (news.view.layouts && routing_ != news.view.layouts) routing_ = news.view.layouts;
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }
 
 void SimNode::TakeReport() {
-  cluster::Report report = reports_.front();
+  arrived_report_ = std::move(reports_.front());
   reports_.pop_front();
-  PlantInReport(&report);
-  if (!admin_) cluster_->Follow(report);
+  PlantInReport(&arrived_report_);
+  FollowReport();
   Perform();
+}
+
+void SimNode::FollowReport() {
+  if (!admin_ || admin_->MayReport()) cluster_->Follow(arrived_report_);
 }
 
 wire::AdminReply SimNode::CallAdmin(const wire::AdminRequest& request) {
   wire::AdminReply reply = admin_->Call(ProcessNow(), request);
+  for (const ring::LayoutChange& order : cluster_->orders()) move_bugs_.NoteOrder(order);
   Perform();
   return reply;
 }

@@ -165,8 +165,8 @@ class SimNode {
   bool Settled() const;
   // The process copies back records that its disk has lost, and refuses reads of them meanwhile.
   bool IsUnderRepair() const { return node_->health_figures().damaged_ranges > 0; }
-  // The oldest layout by which it routes requests, or last did so; nullopt: it has known none.
-  std::optional<uint64_t> oldest_layout() const { return oldest_layout_; }
+  // The layouts by which it routes requests, or last did so; nullopt: it has known none.
+  const std::optional<ring::LayoutHistory>& routing() const { return routing_; }
   // The node has heard that all members run this version.
   bool KnowsVersions() const {
     return running() && views_.empty() && cluster_->View().common_format == storage::kFormatVersion;
@@ -214,7 +214,7 @@ class SimNode {
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
   SimServer& server() { return *server_; }
-  // These require Plan::has_operator.
+  // These require Plan::has_admin.
   const SimAdmin& admin() const { return *admin_; }
   wire::AdminReply CallAdmin(const wire::AdminRequest& request);
   // Requires a plan with tables.
@@ -322,6 +322,7 @@ class SimNode {
   void ExchangeViews();
   void TakeView();
   void TakeReport();
+  void FollowReport();
   void ArmTick();
   void CheckTables();
   // A node that is behind a removal of tombstones keeps all its values.
@@ -412,7 +413,7 @@ class SimNode {
   std::optional<TableFaults> table_faults_;
   std::optional<StreamBugs> stream_bugs_;
   std::unique_ptr<SimServer> server_;
-  std::unique_ptr<SimAdmin> admin_;    // null: the plan has no operator
+  std::unique_ptr<SimAdmin> admin_;    // null: the plan has none
   std::unique_ptr<SimTables> tables_;  // null: the plan has none
   // On their way, and what was sent last.
   struct News {
@@ -421,12 +422,13 @@ class SimNode {
   };
   std::deque<News> views_;
   std::deque<cluster::Report> reports_;
-  std::optional<uint64_t> oldest_layout_;
+  std::optional<ring::LayoutHistory> routing_;
   uint64_t view_ = 0;           // of cluster_->views()
   uint64_t settings_told_ = 0;  // the version by which the last buckets were sent
   bool regions_told_ = false;   // with them
   node::BucketTable buckets_;   // that the node goes by
   cluster::Report report_;
+  cluster::Report arrived_report_;
   std::optional<storage::TreeKeeper> trees_;
   std::optional<storage::TreeJournal> tree_journal_;
   std::vector<uint32_t> built_trees_;  // partitions, since the last commit

@@ -32,7 +32,7 @@ void CarelessOperator::AwaitNotice() {
   cluster_.Pass(std::max(OperatorChecks::kNoticeMax - cluster_.calm_for(), Duration{}));
 }
 
-void CarelessOperator::AwaitDecisions(uint64_t count, Duration most) {
+bool CarelessOperator::AwaitDecisions(uint64_t count, Duration most) {
   const auto epoch = [&] {
     uint64_t newest = 0;
     for (const SimNode* node : cluster_.All()) {
@@ -46,18 +46,20 @@ void CarelessOperator::AwaitDecisions(uint64_t count, Duration most) {
   for (Duration passed{}; passed < most && epoch() < until && !cluster_.is_broken();
        passed += kStep)
     cluster_.Pass(kStep);
+  return epoch() >= until;
 }
 
 bool CarelessOperator::IsSettled() {
   const std::vector<SimNode*> members = cluster_.Members();
-  const auto is_settled = [&](const SimNode* node) {
+  const auto is_settled = [&](SimNode* node) {
     const auto waits = [](const auto& each) { return each.second.failure.empty(); };
     if (node->ready() && std::ranges::any_of(node->admin().cluster().book().orders(), waits))
       return false;
     return node->ready() && node->Settled() && !cluster_.newest().Find(node->id())->leaving &&
            node->settings().Find(server::LossList::kSetting) == nullptr &&
            node->settings().replicas_since() <= cluster_.newest().version() &&
-           OperatedCluster::StateOf(*node) == OperatedCluster::StateOf(*members.front());
+           OperatedCluster::StateOf(*node) == OperatedCluster::StateOf(*members.front()) &&
+           !node->HoldsHints();
   };
   return members.size() == cluster_.newest().members().size() &&
          std::ranges::all_of(members, is_settled);
@@ -190,17 +192,44 @@ bool CarelessOperator::Command(SimNode* asked, const std::string& call, const Js
   return Try(asked, call, arguments).has_value();
 }
 
-void CarelessOperator::SetProperty(const std::string& bucket, const char* property,
+bool CarelessOperator::SetProperty(SimNode* asked, const std::string& bucket, const char* property,
                                    const Json& value) {
-  SimNode* const asked = AnyMember();
   const std::string name = server::SettingOfBucket(bucket);
   const cluster::Settings::Value* const stored = asked->settings().Find(name);
-  if (stored == nullptr) return;
+  if (stored == nullptr) return false;
   Json properties = Json::parse(stored->text);
   properties[property] = value;
   if (value.is_null()) properties.erase(property);
   const Json change = {{"name", name}, {"value", properties}, {"seen", stored->version}};
-  Command(asked, "settings.change", {{"changes", Json::array({change})}});
+  return Command(asked, "settings.change", {{"changes", Json::array({change})}});
+}
+
+bool CarelessOperator::OrderChange(SimNode* asked, const std::string& kind,
+                                   const std::string& name) {
+  const std::string spare = cluster_.All().back()->name();
+  Json change = {{"kind", kind}, {"node", kind == "join" ? spare : name}};
+  if (kind.starts_with("replace")) change["by"] = spare;
+  if (kind == "weight") change["weight"] = random().Between(20, 400);
+  return Command(asked, "cluster.order", {{"changes", Json::array({change})}});
+}
+
+bool CarelessOperator::OrderMove(SimNode* asked, const SimNode& giver) {
+  const std::string kind =
+      Pick(std::to_array<const char*>({"replace", "join", "leave", "weight", "weight", "n"}));
+  // With three members, a region has no other one to take the data.
+  const bool has_choice = cluster_.newest().Walk({}).size() > 3;
+  if (!has_choice && (kind == "leave" || kind == "weight")) return false;
+  if (kind == "weight") {
+    // A small change of a weight seldom moves one of so few partitions.
+    const bool gives = random().Chance(2, 3);
+    const Json change = {{"kind", kind},
+                         {"node", gives ? giver.name() : AnyMember()->name()},
+                         {"weight", gives ? 1 : 400}};
+    return Command(asked, "cluster.order", {{"changes", Json::array({change})}});
+  }
+  if (kind != "n") return OrderChange(asked, kind, giver.name());
+  const std::string bucket = Pick(kEventualBuckets);
+  return !cluster_.plan().regions && SetProperty(asked, bucket, "n", random().Between(1, 4));
 }
 
 void CarelessOperator::GiveOrder() {
@@ -209,17 +238,18 @@ void CarelessOperator::GiveOrder() {
       Pick(std::to_array<const char*>({"leave", "leave", "leave", "remove", "remove", "join",
                                        "replace", "replace_lost", "weight", "n", "n", "force"}));
   if (kind == "force") return ForceLayout({AnyName(), AnyName()});
-  if (kind == "n") {
-    const std::string bucket = Pick(kOperatedBuckets);
-    if (!cluster_.plan().regions) return SetProperty(bucket, "n", random().Between(1, 4));
-    return SetProperty(bucket, "regions",
-                       Pick(std::to_array<const char*>({"default", "r1:2", "default:2,r1:2"})));
+  SimNode* const asked = AnyMember();
+  if (kind != "n") {
+    OrderChange(asked, kind, AnyName());
+    return;
   }
-  const std::string spare = cluster_.All().back()->name();
-  Json change = {{"kind", kind}, {"node", kind == "join" ? spare : AnyName()}};
-  if (kind.starts_with("replace")) change["by"] = spare;
-  if (kind == "weight") change["weight"] = random().Between(20, 400);
-  Command(AnyMember(), "cluster.order", {{"changes", Json::array({change})}});
+  const std::string bucket = Pick(kOperatedBuckets);
+  if (cluster_.plan().regions) {
+    SetProperty(asked, bucket, "regions",
+                Pick(std::to_array<const char*>({"default", "r1:2", "default:2,r1:2"})));
+  } else {
+    SetProperty(asked, bucket, "n", random().Between(1, 4));
+  }
 }
 
 OperatedCluster::Json CarelessOperator::Removals(const std::set<std::string>& names) {
@@ -326,7 +356,8 @@ std::string CarelessOperator::FollowAdvice() {
   } else if (advice.contains("regions=REGION")) {
     for (const char* bucket : kOperatedBuckets) {
       const auto rules = AnyMember()->admin().Rules();
-      if (FindClass(rules, bucket)->groups.back().empty()) SetProperty(bucket, "regions", Json());
+      if (FindClass(rules, bucket)->groups.back().empty())
+        SetProperty(AnyMember(), bucket, "regions", Json());
     }
   } else if (advice.contains("accept-loss")) {
     AcceptLosses();

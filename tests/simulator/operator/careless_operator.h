@@ -31,8 +31,8 @@ class CarelessOperator {
   std::vector<SimNode*> AbsentMembers();
   // Until the members have noticed the last fault.
   void AwaitNotice();
-  // Decisions are layouts, and the switches and releases of partitions.
-  void AwaitDecisions(uint64_t count, Duration most);
+  // Decisions are layouts, and the switches and releases of partitions. False: there were fewer.
+  bool AwaitDecisions(uint64_t count, Duration most);
 
   // Starts the nodes, creates the buckets, and writes to each.
   void Begin();
@@ -45,6 +45,8 @@ class CarelessOperator {
   // Destroys the node, unless it is the last running member with data.
   void Lose(SimNode* victim);
   void GiveOrder();
+  // An order that gives no member up, and mostly takes data from `giver`. False: none was taken.
+  bool OrderMove(SimNode* asked, const SimNode& giver);
   void Remove(const std::string& name);
   void Cancel();
   // Returns the problems that doctor has found.
@@ -62,7 +64,9 @@ class CarelessOperator {
 
   Result<Json> Try(SimNode* asked, const std::string& call, const Json& arguments);
   bool Command(SimNode* asked, const std::string& call, const Json& arguments = Json::object());
-  void SetProperty(const std::string& bucket, const char* property, const Json& value);
+  bool SetProperty(SimNode* asked, const std::string& bucket, const char* property,
+                   const Json& value);
+  bool OrderChange(SimNode* asked, const std::string& kind, const std::string& name);
   static Json Removals(const std::set<std::string>& names);
   void ForceLayout(std::set<std::string> names);
   void AcceptLosses();

@@ -52,6 +52,8 @@ void RunRoundOfStates(CarelessOperator* person) {
   DrawMemberStates(person, 8);
   person->AwaitNotice();
   if (!check_verdict()) return;
+  person->checks().CheckMovesGoOn();
+  if (!person->CanAct()) return;
   person->FollowAdvice();
   cluster.Pass(milliseconds(1500));
   if (!check_verdict()) return;

@@ -28,6 +28,27 @@ void HideMember(size_t index, PlantedBug bug, std::vector<insight::NodeFacts>* f
   }
 }
 
+// Whether every live layout has a majority of well replicas, and the same other ones. If the lists
+// differ in length, those that stay may have to copy too.
+bool IsFreeToMove(const ring::LayoutHistory& layouts, ring::PartitionId partition,
+                  node::ReplicaCount n, const std::set<NodeId>& well) {
+  std::set<std::set<NodeId>> impaired_by_list;
+  std::set<size_t> lengths;
+  for (const ring::Layout& layout : layouts.live()) {
+    for (const uint8_t count : {n.before(), n.now()}) {
+      const auto replicas = layout.PreferenceList(partition, count);
+      std::set<NodeId> impaired;
+      for (const ring::MemberIndex replica : replicas) {
+        if (!well.contains(layout.member(replica).id)) impaired.insert(layout.member(replica).id);
+      }
+      if (2 * impaired.size() >= replicas.size()) return false;
+      impaired_by_list.insert(std::move(impaired));
+      lengths.insert(replicas.size());
+    }
+  }
+  return impaired_by_list.size() == 1 && (lengths.size() == 1 || impaired_by_list.contains({}));
+}
+
 }  // namespace
 
 OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster), keys_(cluster) {
@@ -54,11 +75,18 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
   }
   // A forced layout can take the version of one that only the lost members knew, and had marked.
   if (after.version() <= marked_layout_) marked_layout_ = 0;
+  // Likewise, only lost members may have known of a removal.
+  std::erase_if(departed_, [&](const auto& each) { return each.second > before.version(); });
+  for (const ring::Member& member : after.members()) {
+    if (before.Find(member.id) == nullptr && departed_.contains(member.id))
+      cluster_.Wrong(fmt::format("departed: {} had left, and was admitted again", member.name));
+  }
   // The only member of the first of two regions decides alone, also while it can reach nobody.
   const SimNode* const isolated = cluster_.isolated();
   const bool is_decided_apart = isolated != nullptr && before.IsMajority({isolated->id()});
   for (const ring::Member& member : before.members()) {
     if (after.Find(member.id) != nullptr) continue;
+    departed_[member.id] = after.version();
     const SimNode& node = cluster_.NodeOf(member.id);
     const bool answers = node.running() && isolated != &node && !is_decided_apart &&
                          cluster_.calm_for() >= kNoticeMax;
@@ -178,6 +206,41 @@ void OperatorChecks::CheckServiceKept(const Services& before, uint64_t removals_
           fmt::format("service: a change has stopped requests to {} ({})", bucket, *CommonState()));
     }
   }
+}
+
+std::optional<uint32_t> OperatorChecks::FindFreePartition() const {
+  std::set<NodeId> well;
+  const SimNode* witness = nullptr;
+  for (const SimNode* node : cluster_.Members()) {
+    if (node->disk_full()) continue;
+    well.insert(node->id());
+    witness = node;
+  }
+  if (witness == nullptr || cluster_.isolated() != nullptr) return std::nullopt;
+  const ring::LayoutHistory& layouts = *witness->layouts();
+  const auto can_decide = [&](const ring::Layout& layout) { return layout.IsMajority(well); };
+  // The partitions of regions may have to move together.
+  if (layouts.has_regions() || !std::ranges::all_of(layouts.live(), can_decide))
+    return std::nullopt;
+  for (ring::PartitionId partition; partition.value < layouts.newest().partition_count();
+       ++partition.value) {
+    const ring::PartitionState& state = layouts.table().Of(partition);
+    if (state.serving == layouts.newest().version() && state.former == 0) continue;
+    const auto is_free = [&](node::ReplicaCount n) {
+      return IsFreeToMove(layouts, partition, n, well);
+    };
+    if (std::ranges::all_of(witness->buckets().ReplicaCounts(), is_free)) return partition.value;
+  }
+  return std::nullopt;
+}
+
+void OperatorChecks::CheckMovesGoOn() {
+  constexpr std::chrono::seconds kMovesMax{30};
+  if (cluster_.PassUntil(kMovesMax, [&] { return !FindFreePartition(); }) || cluster_.is_broken())
+    return;
+  cluster_.Wrong(fmt::format("moves: partition {} waits for members that it does not need ({})",
+                             *FindFreePartition(),
+                             OperatedCluster::StateOf(*cluster_.Members().front())));
 }
 
 void OperatorChecks::CheckVerdict() {

@@ -24,6 +24,8 @@ class OperatorChecks {
 
   OperatedKeys& keys() { return keys_; }
   void CheckVerdict();
+  // Waits for the partitions that no impaired member may hold up. Requires that no view is held.
+  void CheckMovesGoOn();
   // Call it right after that node has answered a command.
   void NoteAcceptedOrders(const SimNode& asked);
   // Requires a settled cluster.
@@ -46,6 +48,8 @@ class OperatorChecks {
   };
 
   std::optional<std::string> CommonState() const;
+  // A partition that has a step left, although all members that it needs are well.
+  std::optional<uint32_t> FindFreePartition() const;
   void NoteLayout(const ring::Layout& before, const ring::Layout& after);
   void NoteWeakQuorums(const ring::Layout& layout);
   void NoteSettings(const cluster::Settings& settings);
@@ -55,6 +59,7 @@ class OperatorChecks {
   std::map<cluster::OrderId, Accepted> accepted_;
   uint64_t forced_removals_ = 0;
   std::set<std::string> removed_zones_;  // of those members
+  std::map<NodeId, uint64_t> departed_;  // with the layout that has removed it
   // Whether a write to "carts" may ever have been promised only one machine, or one zone.
   bool has_had_one_copy_ = false;
   bool has_had_one_zone_ = false;

@@ -4,6 +4,7 @@
 
 #include "tests/simulator/operator/careless_operator.h"
 #include "tests/simulator/operator/drawn_states.h"
+#include "tests/simulator/operator/thin_reads.h"
 #include "tests/simulator/operator/thin_writes.h"
 
 namespace eddy::sim {
@@ -23,8 +24,10 @@ Plan DrawOperatorPlan(const PlanOptions& options) {
   Random random(seed ^ 0x6f706572);
   Plan plan;
   plan.seed = seed;
-  plan.has_operator = plan.replicas_change = true;
+  plan.has_admin = plan.has_operator = plan.replicas_change = true;
   plan.founders = random.Chance(1, 2) ? 3 : static_cast<uint32_t>(random.Between(4, 5));
+  // Smaller rings seldom have a write on a fallback node.
+  if (options.aim == Aim::kThinWrites && random.Chance(1, 2)) plan.founders = 5;
   if (random.Chance(is_aimed ? 3 : 1, 6)) {
     plan.founders = 5;
     plan.regions = RegionPlan{.region_of = {0, 0, 0, 1, 1, 0}};
@@ -38,6 +41,8 @@ Plan DrawOperatorPlan(const PlanOptions& options) {
   // Otherwise the tombstones stay, and must survive the moves like values.
   plan.node.reap_after =
       random.Chance(1, 2) ? milliseconds(random.Between(200, 2'000)) : Duration{};
+  // It would soon spread the writes.
+  if (options.aim == Aim::kThinReads) plan.node.anti_entropy_period = Duration{};
   plan.network.delay = {std::chrono::microseconds(100), milliseconds(2)};
   plan.network.stall_before_reset = {seconds(1), seconds(2)};
   plan.network.reconnect = {milliseconds(100), milliseconds(500)};
@@ -61,6 +66,9 @@ Report RunOperatorWorld(const RunOptions& options) {
       // The recovery is most of a run's cost, and only a write that may be lost needs it.
       if (!LoseThinWrite(&person)) return cluster.TakeReport();
       break;
+    case Aim::kThinReads:
+      ReadDuringMoves(&person);
+      return cluster.TakeReport();
     case Aim::kDrawnStates:
       OrderAndDrawStates(&person);
       break;

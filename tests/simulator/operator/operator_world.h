@@ -12,10 +12,12 @@
 //   advice    doctor agrees with the verdict, gives up no running node, and leads to recovery
 //   orders    an accepted order is carried out or the log says why not, unless all nodes that
 //             could know it are gone
-//   settles   any sequence of losses ends in a settled ring, whose replicas are verified
+//   settles   any sequence of losses ends in a settled ring, with verified replicas and no hints
 //   split     no two layouts have the same version
+//   moves     an absent member holds up only the partitions that need it
+//   departed  a member that has left is never admitted again
 //
-// thin_writes.h and drawn_states.h aim such runs at the states in which most faults were found.
+// thin_writes.h, thin_reads.h and drawn_states.h aim such runs at the states that hide faults.
 #pragma once
 
 #include "tests/simulator/cluster.h"

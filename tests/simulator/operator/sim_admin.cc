@@ -49,11 +49,17 @@ void SimAdmin::EmptyLossList(Now now) {
                                          .changes = {server::LossList().ChangeOf(settings)}}));
 }
 
+bool SimAdmin::MayReport() const {
+  return cluster_.layouts() != nullptr && marked_layout_ == cluster_.layouts()->newest().version();
+}
+
 void SimAdmin::Tick(Now now) {
   if (bug_ == PlantedBug::kListEmptiedByMove) EmptyLossList(now);
-  if (HidesLoss() || marker_.Record(now, config_, &node_, nullptr, &cluster_, &random_)) {
-    cluster_.Follow(node_.report());
-  }
+  const bool is_marked =
+      HidesLoss() || marker_.Record(now, config_, &node_, nullptr, &cluster_, &random_);
+  marked_layout_.reset();
+  if (is_marked && cluster_.layouts() != nullptr)
+    marked_layout_ = cluster_.layouts()->newest().version();
   if (bug_ == PlantedBug::kFourLayoutsOnly && cluster_.layouts() != nullptr &&
       cluster_.layouts()->live().size() >= 4) {
     return cluster_.Permit(now, {});

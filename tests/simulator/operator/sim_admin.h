@@ -1,7 +1,9 @@
 // The parts of eddyd that take and judge an operator's commands, in a simulated process: the admin
-// calls, the gate for changes and the marker of losses. Most of this mode's injected bugs are here.
+// calls, the gate for changes and the marker of losses. Every seed that can change members or
+// replicas runs them. Most of the operator's injected bugs are here.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <span>
 
@@ -26,8 +28,10 @@ class SimAdmin {
 
   static node::BucketTable BucketsOf(const cluster::Settings& settings);
 
-  // Before the cluster's tick. It also hands the node's report to the cluster.
+  // Before the cluster's tick, and only while the node has the cluster's view and buckets.
   void Tick(Now now);
+  // Whether the cluster may hear of the node's progress, because no mark is missing.
+  bool MayReport() const;
   wire::AdminReply Call(Now now, const wire::AdminRequest& request);
 
   const cluster::Cluster& cluster() const { return cluster_; }
@@ -53,6 +57,7 @@ class SimAdmin {
   server::Config config_;
   server::ChangeGate gate_;
   server::LossMarker marker_;
+  std::optional<uint64_t> marked_layout_;  // the newest one, if its marks are decided
 };
 
 }  // namespace eddy::sim

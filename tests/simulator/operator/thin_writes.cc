@@ -34,7 +34,7 @@ class ThinWrites {
     for (SimNode* node : others) cluster_.Start(node);
     cluster_.Pass(kStartTime);
     for (int step = 0; step < kSteps && person_.CanAct(); ++step) {
-      TakeStep();
+      step == 0 && random().Chance(1, 2) ? LoseAndRemoveMember() : TakeStep();
       if (LoseUnmarkedWrite()) return true;
     }
     return false;
@@ -112,6 +112,10 @@ class ThinWrites {
     if (!person_.CanAct()) return;
     person_.Remove(lost->name());
     cluster_.Pass(milliseconds(random().Below(3000)));
+    if (random().Chance(1, 2)) return;
+    // The copies for the lost member then race with the hints of those that return.
+    for (SimNode* node : absent) cluster_.Start(node);
+    cluster_.Pass(kStartTime);
   }
 
   bool LoseUnmarkedWrite() {

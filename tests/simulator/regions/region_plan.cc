@@ -178,6 +178,7 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   } else {
     DrawQueues(&random, &plan);
   }
+  plan.has_admin = plan.regions->change != Change::kNone;
   return plan;
 }
 

@@ -185,6 +185,16 @@ TEST_F(CheckerTest, DemandsAWriteWhileOneOfItsDisksIsLeft) {
   EXPECT_THAT(violation(), HasSubstr("was told"));
 }
 
+TEST_F(CheckerTest, ExcusesNothingForTheDiskOfANodeThatWasNoReplicaWhenItWasLost) {
+  checker_->SetLayouts({.oldest_in_use = [] { return uint64_t{1}; },
+                        .has_moved_since = [](KeyIndex, uint64_t) { return true; },
+                        .first_place = [](KeyIndex, NodeIndex) { return size_t{3}; }});
+  Put({kA, 1});
+  checker_->DiskLost(kNode0);
+  Show(BeginGet(), {}, {});
+  EXPECT_THAT(violation(), HasSubstr("was told"));
+}
+
 TEST_F(CheckerTest, CountsStandInsOnceTheirHintsHaveBeenDelivered) {
   primaries_ = 1;
   Put({kA, 1});

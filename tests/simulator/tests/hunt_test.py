@@ -23,7 +23,7 @@ class HuntTest(unittest.TestCase):
         hunt = simulate("--hunt", "1ms", "--jobs", "2", "--seeds", "1..9")
         self.assertEqual(hunt.returncode, 0, hunt.stdout)
         table = rows(hunt.stdout)
-        self.assertEqual([table[mode] for mode in ("--thin-writes", "--drawn-states", "--regions", "total")],
+        self.assertEqual([table[mode] for mode in ("--thin-writes", "--thin-reads", "--regions", "total")],
                          [(1, 0), (1, 0), (0, 0), (2, 0)])
 
     def test_lists_every_failure_with_a_command_that_repeats_it(self):

@@ -107,6 +107,24 @@ TEST(PlantedBugs, LossesDuringTransfersFindALimitOnTheLiveLayouts) {
   EXPECT_TRUE(found);
 }
 
+TEST(PlantedBugs, TheAimedModesFindTheBugsOfMoves) {
+  using enum PlantedBug;
+  for (const PlantedBug bug :
+       {kNoFence, kFenceInMemory, kCopyBeforeFence, kLeaverSkipped, kWritesOldOnly,
+        kEarlierReportCounts, kAllAcknowledge, kSwitchTogether, kHintKeepsEpoch, kReleaseDeletes,
+        kJoinOrderRepeated}) {
+    RunOptions options;
+    options.plan.has_operator = true;
+    options.plan.aim = bug == kHintKeepsEpoch ? Aim::kDrawnStates : Aim::kThinReads;
+    options.bug = bug;
+    bool found = false;
+    for (options.plan.seed = 1; options.plan.seed <= 500 && !found; ++options.plan.seed) {
+      found = !RunWorld(options).violation.empty();
+    }
+    EXPECT_TRUE(found) << kPlantedBugNames[static_cast<size_t>(bug)];
+  }
+}
+
 TEST(PlantedBugs, TheOperatorsClientsFindRevivedValuesAndTombstonesThatStay) {
   for (const auto& [bug, violation] : {std::pair(PlantedBug::kPutSeesNothing, "the former value"),
                                        std::pair(PlantedBug::kDeleteErases, "the delete of"),

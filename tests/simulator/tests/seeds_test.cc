@@ -74,8 +74,9 @@ TEST(TenSeeds, OfEachAimKeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   RunOptions options;
   options.plan.has_operator = true;
-  for (const auto& [aim, flag] : {std::pair(Aim::kThinWrites, "--thin-writes"),
-                                  std::pair(Aim::kDrawnStates, "--drawn-states")}) {
+  for (const auto& [aim, flag] :
+       {std::pair(Aim::kThinWrites, "--thin-writes"), std::pair(Aim::kThinReads, "--thin-reads"),
+        std::pair(Aim::kDrawnStates, "--drawn-states")}) {
     options.plan.aim = aim;
     for (options.plan.seed = 1; options.plan.seed <= 10; ++options.plan.seed) {
       const Report report = RunWorld(options);
