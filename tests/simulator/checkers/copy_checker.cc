@@ -149,16 +149,16 @@ void CopyChecker::NoteVerb(const SimNode& at, const storage::StoreVerb& verb) {
   }
   const auto found = keys_.find(verb.key);
   if (found == keys_.end()) return;
+  const std::string& region = region_of_disk_[at.id()] = RegionInRing(at, nodes_);
   if (const auto* const put = std::get_if<storage::PutVerb>(&verb.action)) {
-    found->second.regions[Hash64(put->sibling.value)].insert(RegionInRing(at, nodes_));
+    found->second.regions[Hash64(put->sibling.value)].insert(region);
   }
   if (std::holds_alternative<storage::DeleteVerb>(verb.action)) {
-    found->second.regions[kHashOfDeletes].insert(RegionInRing(at, nodes_));
+    found->second.regions[kHashOfDeletes].insert(region);
   }
   const auto* const remove = std::get_if<storage::RemoveVerb>(&verb.action);
   if (remove == nullptr || remove->dry_run) return;
   if (remove->is_garbage) return NoteLostRecord(verb.key);
-  const std::string& region = RegionInRing(at, nodes_);
   const Spread replicas = SpreadOfReplicas(at, region, verb.key);
   for (Write& write : found->second.writes) {
     if (write.region == region) write.promised.LimitTo(replicas);
@@ -229,7 +229,10 @@ void CopyChecker::Check(const std::string& key, const Write& write, const Record
   std::string names;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     const SimNode& node = *nodes_[i];
-    if (!write.IsIn(records[i]) || RegionInRing(node, nodes_) != write.region) continue;
+    const auto known = region_of_disk_.find(node.id());
+    const std::string& region =
+        known != region_of_disk_.end() ? known->second : RegionInRing(node, nodes_);
+    if (!write.IsIn(records[i]) || region != write.region) continue;
     holders.push_back(node.id());
     names += " " + node.name();
   }

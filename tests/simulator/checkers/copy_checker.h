@@ -110,6 +110,8 @@ class CopyChecker {
   std::map<RequestId, Excuses> first_attempts_;
   std::map<std::string, Key> keys_;
   std::map<NodeId, std::vector<std::string>> removed_keys_;  // since the node's last commit
+  // As of its last write, because the ring forgets the region of a removed node.
+  std::map<NodeId, std::string> region_of_disk_;
   std::vector<NodeId> hint_owners_;
   uint64_t lost_disks_ = 0;
   uint64_t writes_in_one_zone_ = 0;
