@@ -127,8 +127,8 @@ class ThinReads {
     return false;
   }
 
-  // After the order, because the gate would hold it back. It prefers a member that gains a partition
-  // for the second time, and may take its former copy for the new one.
+  // After the order, because the gate would hold it back. It prefers a member that gains a
+  // partition for the second time, and may take its former copy for the new one.
   void FillDiskOfGainer() {
     if (!CanAct()) return;
     const ring::LayoutHistory& layouts = *person_.AnyMember()->layouts();
@@ -273,7 +273,7 @@ class ThinReads {
 
   void KeepHoldersAway(const SimNode& reader, const std::vector<SimNode*>& replicas,
                        const std::set<const SimNode*>& lacking) {
-    // The release needs the former replicas, but they would hand the write over if they heard of it.
+    // The release needs the former replicas, which would hand the write over on hearing of it.
     for (SimNode* node : cluster_.All()) {
       if (!lacking.contains(node)) node->HoldViews(true);
     }
