@@ -178,7 +178,8 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   } else {
     DrawQueues(&random, &plan);
   }
-  plan.has_admin = plan.regions->change != Change::kNone;
+  // A lost region is removed in the instant of its loss, when the gate would take that for a drain.
+  plan.has_admin = plan.regions->change != Change::kNone && plan.regions->change != Change::kLose;
   return plan;
 }
 
