@@ -266,8 +266,14 @@ void RegionJudge::CheckLag(NodeIndex at) {
     if (!link.lag || source == nullptr || target == nullptr) continue;
     const uint32_t from = NumberOfRegion(*source);
     const uint32_t to = NumberOfRegion(*target);
-    // A region that is drained gives its records away.
-    if (regions_.change == Change::kDrain && to + 1 == regions_.count) continue;
+    // A region that is drained gives its records away. The gate also drains one that is removed
+    // while its members still seem to answer.
+    const bool has_staying_member = std::ranges::any_of(layout.members(), [&](const auto& member) {
+      return &layout.RegionOf(member) == target && !member.leaving;
+    });
+    if (!has_staying_member || (regions_.change == Change::kDrain && to + 1 == regions_.count)) {
+      continue;
+    }
     const std::vector<size_t>& acknowledged = acknowledged_[from];
     for (size_t& next = promised_[{from, to}]; next < acknowledged.size(); ++next) {
       Value& value = values_[acknowledged[next]];

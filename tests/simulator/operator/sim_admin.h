@@ -1,6 +1,6 @@
 // The parts of eddyd that take and judge an operator's commands, in a simulated process: the admin
-// calls, the gate for changes and the marker of losses. Seeds that can change members or
-// replicas run them. Most of the operator's injected bugs are here.
+// calls, the gate for changes and the marker of losses. Every seed that can change members or
+// replicas runs them. Most of the operator's injected bugs are here.
 #pragma once
 
 #include <cstdint>

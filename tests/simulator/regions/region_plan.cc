@@ -178,8 +178,7 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   } else {
     DrawQueues(&random, &plan);
   }
-  // A lost region is removed in the instant of its loss, when the gate would take that for a drain.
-  plan.has_admin = plan.regions->change != Change::kNone && plan.regions->change != Change::kLose;
+  plan.has_admin = plan.regions->change != Change::kNone;
   return plan;
 }
 
