@@ -32,7 +32,10 @@ bool RunRowName(std::string_view input) {
 
 bool RunRowPage(std::string_view input) {
   const auto page = wire::RowPage::Decode(input);
+  const auto outline = wire::RowPage::OutlineOf(input);
+  CHECK(page.has_value() == outline.has_value());
   if (!page) return false;
+  CHECK(outline->rows == page->rows.size() && outline->next == page->next);
   const std::string again = page->Encode();
   const auto reread = wire::RowPage::Decode(again);
   CHECK(reread && reread->Encode() == again);

@@ -40,6 +40,22 @@ void ReadPageRead(ByteReader* reader, ClientReply* read) {
   }
 }
 
+// Returns the number of its siblings.
+uint64_t SkipPageRead(ByteReader* reader) {
+  reader->Bytes();
+  reader->Bytes();
+  const uint64_t siblings = reader->Varint();
+  for (uint64_t left = siblings; left > 0 && reader->ok(); --left) {
+    reader->Raw(2 * sizeof(uint64_t));
+    reader->Varint();
+    reader->Raw(2 * sizeof(uint64_t));
+    reader->Bytes();
+    reader->Varint();
+    reader->Bytes();
+  }
+  return siblings;
+}
+
 }  // namespace
 
 size_t RowPage::Row::bytes() const {
@@ -70,12 +86,29 @@ std::string RowPage::Encode() const {
   return out;
 }
 
+std::optional<RowPage::Outline> RowPage::OutlineOf(std::string_view encoded) {
+  ByteReader reader(encoded);
+  Outline outline;
+  reader.Varint();
+  const bool has_next = reader.U8() != 0;
+  const std::string_view cursor = reader.Bytes();
+  if (has_next) outline.next = cursor;
+  for (; reader.ok() && !reader.AtEnd(); ++outline.rows) {
+    reader.Bytes();
+    reader.Bytes();
+    outline.has_only_values &= reader.U8() != 0 && SkipPageRead(&reader) > 0;
+  }
+  return reader.ok() ? std::optional(outline) : std::nullopt;
+}
+
 Result<RowPage> RowPage::Decode(std::string_view encoded) {
   ByteReader reader(encoded);
   RowPage page{.changed = reader.Varint()};
   const bool has_next = reader.U8() != 0;
   const std::string_view cursor = reader.Bytes();
   if (has_next) page.next = cursor;
+  // A row is large, so growing the vector would cost more than counting them.
+  page.rows.reserve(OutlineOf(encoded).value_or(Outline()).rows);
   while (reader.ok() && !reader.AtEnd()) {
     Row& row = page.rows.emplace_back();
     row.name = reader.Bytes();

@@ -36,7 +36,16 @@ struct RowPage {
   // Rows that a range delete has removed; entries that a repair has added or removed.
   uint64_t changed = 0;
 
+  // What an encoded page says of itself, without a copy of its rows.
+  struct Outline {
+    size_t rows = 0;
+    bool has_only_values = true;                // each row was read, and has a sibling
+    std::optional<std::string_view> next = {};  // borrowed
+  };
+
   std::string Encode() const;
+  // nullopt: the page is malformed.
+  static std::optional<Outline> OutlineOf(std::string_view encoded);
   [[nodiscard]] static Result<RowPage> Decode(std::string_view encoded);
 };
 

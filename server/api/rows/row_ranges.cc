@@ -17,6 +17,16 @@ namespace {
 
 bool IsLiveRow(const PageBuilder::Row& row) { return !row.read->siblings.empty(); }
 
+// Whether the first listing is the page already, as it is unless replicas differ.
+bool IsWholePage(const wire::ClientReply& listing, const wire::RangeAction& action) {
+  const auto outline = listing.error ? std::nullopt : wire::RowPage::OutlineOf(listing.result);
+  if (!outline || !outline->has_only_values) return false;
+  if (!outline->next) return true;
+  SortRange rest = action.range;
+  rest.After(*outline->next, action.reverse);
+  return outline->rows == action.limit && !rest.empty();
+}
+
 }  // namespace
 
 Task<wire::ClientReply> ReadRows(RowHost* host, wire::ClientRequest request) {
@@ -25,10 +35,11 @@ Task<wire::ClientReply> ReadRows(RowHost* host, wire::ClientRequest request) {
   std::optional<std::string>& next = builder.page().next;
   SortRange rest = action.range;
   if (!action.after.empty()) rest.After(action.after, action.reverse);
-  for (;;) {
+  for (bool is_first = true;; is_first = false) {
     const auto listed =
         builder.List(wire::RangeAction::Kind::kListRows, request.key, rest, builder.rows_wanted());
     wire::ClientReply reply = co_await listed;
+    if (is_first && IsWholePage(reply, action)) co_return reply;
     std::optional<wire::RowPage> listing = builder.TakeListing(std::move(reply));
     if (!listing) break;
     const auto adding = builder.Add(&listing->rows, IsLiveRow);
