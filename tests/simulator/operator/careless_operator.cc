@@ -327,7 +327,9 @@ void CarelessOperator::RemoveLost(const std::set<std::string>& names) {
   SimNode* const asked = AnyMember();
   const Result<Json> answer = Try(asked, "cluster.order", Removals(names));
   if (answer) return;
-  for (const ring::Member& member : cluster_.newest().members()) {
+  // A copy, because each command may replace the newest layout.
+  const ring::Layout layout = cluster_.newest();
+  for (const ring::Member& member : layout.members()) {
     if (!answer.error().text.contains("set-weight " + member.name + " ")) continue;
     const Json change = {{"kind", "weight"}, {"node", member.name}, {"weight", 100}};
     Command(asked, "cluster.order", {{"changes", Json::array({change})}});
