@@ -65,7 +65,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
   if (auto* const removal = std::get_if<Delete>(&payload)) {
     context.counters.Add(Count::kDeletes);
     kind_ = Kind::kDelete;
-    has_seen_nothing_ = removal->verb.seen && removal->verb.seen->empty();
+    spares_chunks_ = removal->verb.seen && types::ChunkLevels(*removal->verb.seen) == 0;
     if (!removal->verb.seen && !coordination_.linearizable()) {
       rounds_.Begin(removal->newest);
       AlsoConsultReadQuorum(&coordination_);
@@ -384,7 +384,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   // The store has left a collection to the key's leader (storage::DeleteVerb).
-  if (kind_ == Kind::kDelete && !has_seen_nothing_ &&
+  if (kind_ == Kind::kDelete && !spares_chunks_ &&
       (storage::HasChunks(record_) || (rounds_.in_first() && storage::SiblingsIn(record_) > 0))) {
     // The leader may find nothing left to change in this record, and then sends it to nobody.
     for (const PeerIndex& peer : placement().replicas) {

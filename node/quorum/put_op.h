@@ -245,7 +245,7 @@ class PutOp {
   Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
   bool grows_ = false;             // a full disk refuses it
-  bool has_seen_nothing_ = false;  // of a delete: its context is that of an absent key
+  bool spares_chunks_ = false;  // of a delete: its context is of a key without chunks
   lattice::Dot retried_;           // the dot of the earlier try
   OverwriteRounds rounds_;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round

@@ -143,11 +143,11 @@ Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t rem
 }
 
 Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view stored) {
-  if (remove.seen && remove.seen->empty() && !stored.empty()) return std::string(stored);
   Result<Record> record = remove.seen.has_value() ? DecodeRecord(stored) : DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
   const lattice::CausalContext& seen = remove.seen.has_value() ? *remove.seen : record->context();
-  const unsigned levels = std::max(types::ChunkLevels(seen), types::ChunkLevels(record->context()));
+  // A reader who has seen no chunks has read only elements of this record, which stay there.
+  const unsigned levels = types::ChunkLevels(seen);
   // This replica may hold only a part of a collection, or not know yet that it has chunks.
   const bool may_be_part =
       !remove.seen && std::ranges::any_of(record->siblings(), [](const lattice::Sibling& sibling) {
@@ -156,12 +156,13 @@ Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view store
   // The key's leader deletes a collection as a whole, and refuses to drop several values.
   if ((levels > 0 || may_be_part) &&
       std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
-    // Every change of a chunk also replaces a sibling of this record.
-    const auto is_seen = [&](const lattice::Sibling& sibling) { return seen.Covers(sibling.dot); };
-    if (!std::ranges::all_of(record->siblings(), is_seen)) {
+    const auto is_unseen_string = [&](const lattice::Sibling& sibling) {
+      return sibling.field.empty() && !seen.Covers(sibling.dot);
+    };
+    if (std::ranges::any_of(record->siblings(), is_unseen_string)) {
       return Fail(Code::kConflict,
-                  "the key has changed since that context, and holds or held a large collection, "
-                  "which can only be deleted whole; read it again, or leave the context out");
+                  "the key has held a large collection, and has a newer value than that context; "
+                  "read it again, or leave the context out");
     }
     record = DecodeRecord(stored);
     if (!record.has_value()) return std::unexpected(record.error());

@@ -63,16 +63,20 @@ class DataTest(unittest.TestCase):
         do("delete", bucket="py", key="late set", context=context)
         self.assertEqual(do("command", bucket="py", key="late set", words=["SCARD"]).answer, 1000)
 
-    def test_an_old_context_deletes_no_large_collection(self):
+    def test_an_old_context_deletes_nothing_that_has_come_with_or_after_a_large_set(self):
         key = {"bucket": "py", "key": "grown set"}
-        for members in (["first"], range(500), ["last"]):
-            context = do("get", **key).context
-            do("command", **key, words=["SADD", *map(str, members)], w=3)
-            if members != ["first"]:
-                self.assertEqual(error_of("delete", **key, context=context), "conflict")
-        self.assertEqual(do("command", **key, words=["SCARD"]).answer, 502)
-        do("delete", **key, context=do("get", **key).context)
+        do("command", **key, words=["SADD", "first"])
+        of_small_set = do("get", **key).context
+        for first in (0, 250):
+            do("command", **key, words=["SADD", *map(str, range(first, first + 250))])
+        do("delete", **key, context=of_small_set)
+        self.assertEqual(do("command", **key, words=["SCARD"]).answer, 500)
+        of_large_set = do("get", **key).context
+        do("delete", **key, context=of_large_set)
         self.assertEqual(do("command", **key, words=["SCARD"]).answer, 0)
+        do("put", **key, value="unseen", w=3)
+        self.assertEqual(error_of("delete", **key, context=of_large_set), "conflict")
+        self.assertEqual(read("grown set"), ["unseen"])
 
     def test_a_conditional_write_returns_its_version_and_its_context(self):
         for bucket in ("py", "bank"):
