@@ -244,9 +244,9 @@ class PutOp {
   std::string shown_context_;  // or what its command answers
   Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
-  bool grows_ = false;             // a full disk refuses it
+  bool grows_ = false;          // a full disk refuses it
   bool spares_chunks_ = false;  // of a delete: its context is of a key without chunks
-  lattice::Dot retried_;           // the dot of the earlier try
+  lattice::Dot retried_;        // the dot of the earlier try
   OverwriteRounds rounds_;
   bool own_first_round_open_ = false;  // the next result of the store belongs to the first round
   // Where this node stands: as an owner, or in the first owner's stead. Always the first one's,

@@ -1,6 +1,6 @@
-// Busy Redis and HTTP connections take turns while the node has a quiet one. Every queue behind the parser
-// serves its requests in order, so a quiet client waits for all work in flight. This class bounds
-// that work:
+// Busy Redis and HTTP connections take turns while the node has a quiet one. Every queue behind the
+// parser serves its requests in order, so a quiet client waits for all work in flight. This class
+// bounds that work:
 //
 //   free ── busy, beside a quiet client ──▶ in line ──▶ has its turn ── all answered ──▶ free
 //

@@ -73,7 +73,7 @@ class DataTest(unittest.TestCase):
         self.assertEqual(do("command", **key, words=["SCARD"]).answer, 500)
         of_large_set = do("get", **key).context
         do("delete", **key, context=of_large_set)
-        self.assertEqual(do("command", **key, words=["SCARD"]).answer, 0)
+        self.assertEqual(do("command", **key, words=["SCARD"])["answer"], 0)
         do("put", **key, value="unseen", w=3)
         self.assertEqual(error_of("delete", **key, context=of_large_set), "conflict")
         self.assertEqual(read("grown set"), ["unseen"])

@@ -1,6 +1,6 @@
 // Joins consecutive commands of one connection in one hash slot into a batch
 // (server/api/redis/programs/resp_batch.h), which the slot's leader runs in order. In the spread
-// database, any replica may run a batch of plain SETs and GETs, so a hung leader fails no SET. Pure.
+// database, any replica may run a batch of plain SETs and GETs, which need no leader. Pure.
 #pragma once
 
 #include <cstddef>
