@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/text/base64.h"
+#include "wire/bodies/revision_mark.h"
 
 namespace eddy::wire {
 
@@ -88,7 +89,7 @@ std::optional<WallTime> BlindReadIn(std::string_view token) {
   if (reader.U8() != kVersion) return std::nullopt;
   const auto context = lattice::CausalContext::ReadFrom(&reader);
   const uint64_t counter = context ? context->LastOf(kNoValueMark.actor).last : 0;
-  if (counter < kBlindReadCounter) return std::nullopt;
+  if (counter < kBlindReadCounter || counter >= kRevisionMarkMin) return std::nullopt;
   const auto ms = static_cast<int64_t>(counter - kBlindReadCounter);
   return ms == 0 ? WallTime::max() : WallTime(std::chrono::milliseconds(ms));
 }

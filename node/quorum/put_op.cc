@@ -1,6 +1,7 @@
 #include "node/quorum/put_op.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 
 #include <fmt/core.h>
@@ -66,6 +67,7 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
     context.counters.Add(Count::kDeletes);
     kind_ = Kind::kDelete;
     spares_chunks_ = removal->verb.seen && types::ChunkLevels(*removal->verb.seen) == 0;
+    seen_token_ = std::move(removal->token);
     if (!removal->verb.seen && !coordination_.linearizable()) {
       rounds_.Begin(removal->newest);
       AlsoConsultReadQuorum(&coordination_);
@@ -405,8 +407,11 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
 void PutOp::DeleteChunks(OpContext& context) {
   // A delete makes no dot, and the command below repeats it.
   EndDraft(context, /*is_lost=*/false);
+  const std::array<std::string_view, 2> if_seen = {kDeleteSeenCommand, seen_token_};
+  const bool has_condition = !seen_token_.empty() && context.is_upgraded();
   context.inbox.large.push_back(
-      {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
+      {.coordination = coordination_,
+       .words = has_condition ? PackWords(if_seen) : PackWords({&kDeleteCommand, 1})});
 }
 
 bool PutOp::OnStoreLate(OpContext& context, const storage::StoreResult& result) {

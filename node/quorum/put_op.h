@@ -62,6 +62,10 @@
 
 namespace eddy::node {
 
+// Asks the key leader to delete a large collection, unless that has changed since a read. Its
+// argument is the context token of the read.
+inline constexpr std::string_view kDeleteSeenCommand = "EDDY.DELSEEN";
+
 class PutOp {
  public:
   // How the write ended for its client, for the table of recent requests.
@@ -77,7 +81,8 @@ class PutOp {
   };
   struct Delete {
     storage::DeleteVerb verb;
-    lattice::Dot newest;  // this node's last dot
+    lattice::Dot newest;     // this node's last dot
+    std::string token = {};  // of `verb.seen`
   };
   // Nothing is sent to others where the key is absent, and stays so.
   struct Edit {
@@ -242,6 +247,7 @@ class PutOp {
 
   Coordination coordination_;
   std::string shown_context_;  // or what its command answers
+  std::string seen_token_;     // of a delete
   Kind kind_ = Kind::kPut;
   bool uses_reserve_ = false;
   bool grows_ = false;          // a full disk refuses it

@@ -32,7 +32,8 @@ bool Writes::OnlyDeletes(const wire::ClientRequest& request) {
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   if (edit == nullptr) return std::holds_alternative<wire::DeleteAction>(request.action);
   const std::string_view name = FirstWord(edit->words);
-  return name == "DEL" || name == types::kTend || name == kRestoredCommand;
+  return name == "DEL" || name == kDeleteSeenCommand || name == types::kTend ||
+         name == kRestoredCommand;
 }
 
 bool Writes::Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request) {
@@ -276,7 +277,7 @@ void Writes::BeginDelete(OpContext& context, Coordination&& coordination,
   context.recent.Begin(coordination.origin.request, coordination.op, {});
   const lattice::Dot newest{node_.lease.actor(), node_.lease.last_minted()};
   node_.operations.BeginWrite(context, std::move(coordination),
-                              PutOp::Delete{std::move(verb), newest});
+                              PutOp::Delete{std::move(verb), newest, action.context});
 }
 
 std::optional<Error> Writes::CannotRestore(std::string_view encoded) const {

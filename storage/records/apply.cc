@@ -156,14 +156,6 @@ Result<std::string> ApplyDelete(const DeleteVerb& remove, std::string_view store
   // The key's leader deletes a collection as a whole, and refuses to drop several values.
   if ((levels > 0 || may_be_part) &&
       std::ranges::count(record->siblings(), "", &lattice::Sibling::field) < 2) {
-    const auto is_unseen_string = [&](const lattice::Sibling& sibling) {
-      return sibling.field.empty() && !seen.Covers(sibling.dot);
-    };
-    if (std::ranges::any_of(record->siblings(), is_unseen_string)) {
-      return Fail(Code::kConflict,
-                  "the key has held a large collection, and has a newer value than that context; "
-                  "read it again, or leave the context out");
-    }
     record = DecodeRecord(stored);
     if (!record.has_value()) return std::unexpected(record.error());
     record->Delete(types::ContextOfLevels(levels));

@@ -1,13 +1,18 @@
 #include "node/features/commands/commands.h"
 
+#include <array>
+#include <optional>
+#include <string_view>
 #include <utility>
 #include <variant>
 
 #include "base/text/words.h"
 #include "node/features/commands/request_kind.h"
 #include "node/features/log/database_logs.h"
+#include "node/quorum/put_op.h"
 #include "node/quorum/shown_record.h"
 #include "storage/records/key.h"
+#include "wire/context_token.h"
 
 namespace eddy::node {
 
@@ -15,6 +20,14 @@ using ChunkWork = EditQueue::ChunkWork;
 
 void Commands::Begin(OpContext& context, Coordination&& coordination, wire::EditAction&& action) {
   ParsedCommand words(std::move(action.words));
+  std::optional<lattice::CausalContext> seen;
+  if (words.unpacked().size() == 2 && words.unpacked().front() == kDeleteSeenCommand) {
+    auto decoded = wire::DecodeMarkedContextToken(words.unpacked().back(), coordination.bucket,
+                                                  coordination.client_key);
+    if (!decoded) return AnswerError(context, coordination.origin, decoded.error(), 0, 0);
+    seen = *std::move(decoded);
+    words = PackWords(std::array<std::string_view, 1>{"DEL"});
+  }
   RequestKind kind = DecodeEdit(words.unpacked(), coordination.linearizable());
   if (coordination.logged && (std::holds_alternative<storage::HoldWords>(kind) ||
                               std::holds_alternative<storage::SettleWords>(kind))) {
@@ -37,6 +50,8 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
   EditQueue::Edit edit{.coordination = std::move(coordination), .words = {}};
   if (const auto* const command = std::get_if<KeyCommand>(&kind)) {
     edit.alone = edit.coordination.new_round = command->locks;
+    edit.alone |= seen.has_value();
+    edit.seen = std::move(seen);
     edit.grows = command->manner == types::Manner::kGrows;
     edit.tends = command->tends;
     edit.dots = command->dots;

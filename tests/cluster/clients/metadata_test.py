@@ -258,5 +258,29 @@ class OutlineTest(KeyCase):
                 self.assert_outlined(f"redis/hash{fields}", ("ETag", "Content-Type", "X-Eddy-Type"))
 
 
+class LargeCollectionContextTest(unittest.TestCase):
+    def test_a_context_deletes_nothing_that_was_written_after_its_read(self):
+        for bucket, (_, database) in BUCKETS.items():
+            for node in cluster.nodes:
+                with self.subTest(bucket=bucket, node=node.address), n1.resp() as redis:
+                    key = f"grown-{node.address}"
+
+                    def read_context():
+                        return {"X-Eddy-Context": ask(node, "HEAD", f"{bucket}/{key}").headers["X-Eddy-Context"]}
+
+                    def delete(context):
+                        return ask(node, "DELETE", f"{bucket}/{key}", headers=context).status
+
+                    redis.ask("SELECT", database)
+                    redis.ask("HSET", key, *range(2000))
+                    outdated = read_context()
+                    redis.ask("HSET", key, "late", 1)
+                    self.assertEqual((delete(outdated), redis.ask("HLEN", key)), (409, 1001))
+                    current = read_context()
+                    self.assertEqual((delete(current), redis.ask("HLEN", key)), (204, 0))
+                    redis.ask("RPUSH", key, "again")
+                    self.assertEqual((delete(current), redis.ask("LLEN", key)), (409, 1))
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -71,8 +71,12 @@ class DataTest(unittest.TestCase):
             do("command", **key, words=["SADD", *map(str, range(first, first + 250))])
         do("delete", **key, context=of_small_set)
         self.assertEqual(do("command", **key, words=["SCARD"]).answer, 500)
+        outdated = do("get", **key).context
+        do("command", **key, words=["SADD", *map(str, range(500, 750))])
+        self.assertEqual(error_of("delete", **key, context=outdated), "conflict")
         of_large_set = do("get", **key).context
-        do("delete", **key, context=of_large_set)
+        for _ in range(2):
+            do("delete", **key, context=of_large_set)
         self.assertEqual(do("command", **key, words=["SCARD"])["answer"], 0)
         do("put", **key, value="unseen", w=3)
         self.assertEqual(error_of("delete", **key, context=of_large_set), "conflict")

@@ -1,7 +1,11 @@
 #include "tests/simulator/bugs/leader_bugs.h"
 
+#include <string_view>
 #include <variant>
 #include <vector>
+
+#include "base/text/words.h"
+#include "node/quorum/put_op.h"
 
 namespace eddy::sim {
 
@@ -30,6 +34,15 @@ void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
       report.candidacy.eventual_penalty = wire::Penalty::kNone;
   } else if (bug == PlantedBug::kReturnsAtOnce) {
     notice->times.ready_for = {};
+  }
+}
+
+void PlantInForwardedDelete(PlantedBug bug, wire::PeerMessage* message) {
+  auto* const forward = std::get_if<wire::ForwardRequest>(message);
+  if (bug != PlantedBug::kDeleteIgnoresContext || forward == nullptr) return;
+  auto* const edit = std::get_if<wire::EditAction>(&forward->request.action);
+  if (edit != nullptr && FirstWord(edit->words) == node::kDeleteSeenCommand) {
+    edit->words = PackWords(std::vector<std::string_view>{"DEL"});
   }
 }
 

@@ -8,5 +8,6 @@
 namespace eddy::sim {
 
 void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message);
+void PlantInForwardedDelete(PlantedBug bug, wire::PeerMessage* message);
 
 }  // namespace eddy::sim

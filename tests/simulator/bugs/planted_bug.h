@@ -78,7 +78,6 @@ enum class PlantedBug : uint16_t {
   kTreesMiscount,       // hash trees are kept as a bucket gets another number of replicas
   kEditForgets,         // an edit ends what others have added, as if its command had removed it
   kPromiseForgotten,    // an owner promises a round and does not note it
-  kSweepEndsEarly,      // the sweep of a large delete is noted as done while chunks are left
   kVotesForAll,         // an owner votes for changes that it promised to refuse
   kPopKeeps,            // whoever waits gets an element and leaves it there
   kWokenBlind,          // whoever is woken, since there is something, does not find it
@@ -94,8 +93,10 @@ enum class PlantedBug : uint16_t {
   kSummarySkipped,      // a page of chunk summaries lacks its last
   kTidyingCopies,       // a leader gives a new dot to an element that lies in two records
   kDeleteInSteps,       // the first batch of a large delete does not note it
-  kDeleteBeginsHere,    // a delete without a context removes the elements that its coordinator has
-  kExpiredChunkAlone,   // an expired field leaves its increments in another record behind
+  kSweepEndsEarly,      // the sweep of a large delete is noted as done while chunks are left
+  kDeleteIgnoresContext,  // the key leader deletes a large collection, whatever its client has read
+  kDeleteBeginsHere,   // a delete without a context removes the elements that its coordinator has
+  kExpiredChunkAlone,  // an expired field leaves its increments in another record behind
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -420,6 +421,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tidying-copies",
                         "delete-in-steps",
                         "sweep-ends-early",
+                        "delete-ignores-context",
                         "delete-begins-here",
                         "expired-chunk-alone",
                         "reserved-for-ever",
@@ -723,7 +725,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kEarlierReportCounts,  PlantedBug::kAllAcknowledge,
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
     PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated,
-    PlantedBug::kSetsNeedLeader,       PlantedBug::kSweepEndsEarly};
+    PlantedBug::kSetsNeedLeader,       PlantedBug::kSweepEndsEarly,
+    PlantedBug::kDeleteIgnoresContext};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -516,6 +516,7 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   }
   if (layouts() != nullptr) move_bugs_.PlantInMessage(*layouts(), id(), message);
   PlantInLeaderNotice(setting_.bug, message);
+  PlantInForwardedDelete(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {
     setting_.listener->Sent(setting_.index, from, *std::move(reply));

@@ -259,6 +259,9 @@ void ScenarioRun::Do(const RequestStep& step) {
     request.action = std::move(put);
   } else if (step.for_update) {
     request.action = wire::GetAction{.for_update = true};
+  } else if (step.kind == RequestStep::Kind::kGet) {
+    // As over HTTP, so that a collection has a context too.
+    request.action = wire::GetAction{.record = true};
   } else if (step.kind == RequestStep::Kind::kDelete) {
     request.action = wire::DeleteAction{.context = std::move(context)};
   } else if (step.kind == RequestStep::Kind::kScript) {

@@ -140,6 +140,8 @@ bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::E
   size_t bytes = record.size();
   for (const EditQueue::Edit& edit : edits) {
     if ((edit.look && !edit.coordination.logged) || edit.tends) return true;
+    // The reader has seen chunks, even if these replicas have not.
+    if (edit.seen && !edit.coordination.linearizable()) return true;
     bytes += edit.words.size();
   }
   if (limits.elements == 0 || bytes < kElementBytesMin * limits.elements) return false;

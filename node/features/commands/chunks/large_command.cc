@@ -1,6 +1,7 @@
 #include "node/features/commands/chunks/large_command.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <span>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
+#include "wire/bodies/revision_mark.h"
 #include "wire/context_token.h"
 #include "wire/restore_request.h"
 
@@ -38,6 +40,30 @@ std::optional<wire::ClientReply> ShowChunkPage(types::ChunkedKey* chunked, uint6
   reply.siblings.emplace_back().dot = {
       wire::kChunkPageActor, page->is_last ? wire::kNoMoreChunks : first + page->records.size()};
   return reply;
+}
+
+// nullopt: the chunks have to be counted first.
+std::optional<lattice::Interval> RevisionMarkOf(types::ChunkedKey* chunked) {
+  constexpr std::array<std::string_view, 1> kRevision = {"EDDY.REVISION"};
+  return chunked->Run(kRevision, 0).transform(wire::RevisionMark);
+}
+
+// For a write with a context; nullopt likewise. In a linearizable bucket the key's own record has
+// been compared already.
+std::optional<bool> HasChangedSinceRead(const Run::Key& key, const EditQueue::Edit& edit) {
+  const uint64_t read = wire::RevisionMarkIn(*edit.seen);
+  if (read == 0 && edit.coordination.linearizable()) return false;
+  if (read == 0) {
+    const auto own = storage::DecodeOutline(key.opened.record);
+    return !std::ranges::all_of(own->siblings(), [&](const lattice::Sibling& sibling) {
+      return edit.seen->Covers(sibling.dot);
+    });
+  }
+  const auto shown = key.large->chunked->Show();
+  const auto mark = shown ? RevisionMarkOf(&*key.large->chunked) : std::nullopt;
+  if (!mark) return std::nullopt;
+  // So that a delete may be repeated.
+  return shown->type != types::Type::kNone && mark->last != read;
 }
 
 // A plain read, which names no command: it gets the key's context, and a summary or the record.
@@ -70,10 +96,17 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
   if (is_string) reply.error.reset();
   const auto mark =
       shown->type == types::Type::kNone ? storage::ReadMark::kAbsent : storage::ReadMark::kValue;
-  reply.context = wire::EncodeContextToken(edit.coordination.linearizable()
-                                               ? storage::WithReadMark(own->context(), mark)
-                                               : own->context(),
-                                           edit.coordination.bucket, edit.coordination.client_key);
+  lattice::CausalContext seen = edit.coordination.linearizable()
+                                    ? storage::WithReadMark(own->context(), mark)
+                                    : own->context();
+  // Where each key has its own votes, every change of a chunk changes the key's own record too.
+  if (!edit.coordination.one_order && !is_string && shown->type != types::Type::kNone) {
+    const auto revision = RevisionMarkOf(&chunked);
+    if (!revision) return std::nullopt;
+    seen.Add(*revision);
+  }
+  reply.context =
+      wire::EncodeContextToken(seen, edit.coordination.bucket, edit.coordination.client_key);
   if (shown->type == types::Type::kNone || own->siblings().empty()) return reply;
   wire::ShownSibling& sibling = reply.siblings.emplace_back(
       wire::ShownSibling{own->siblings().back().dot, shown->written_at, shown->expires_at});
@@ -155,6 +188,15 @@ std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key
     return wire::ClientReply{.error = KeyIsBeingRestored()};
   }
   if (words.empty()) return ShowLargeKey(now, key, edit);
+  const std::optional<bool> has_changed = edit.seen ? HasChangedSinceRead(key, edit) : false;
+  if (!has_changed) return std::nullopt;
+  if (*has_changed) {
+    return wire::ClientReply{
+        .error = Error{Code::kConflict,
+                       "nothing written: the key has changed since it was read, and a large "
+                       "collection can only be replaced whole; read it again, and write with the "
+                       "context of that reply"}};
+  }
   if (edit.work == EditQueue::ChunkWork::kTransaction) {
     const storage::HoldWords hold = *storage::HoldIn(words);
     return RunSeveralOnLargeKey(hold.unpacked, hold.mode == storage::HoldWords::Mode::kTrial,
