@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "ring/token.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/resp_access.h"
+#include "server/api/redis/resp_error.h"
 
 namespace eddy::server {
 
@@ -83,9 +85,9 @@ bool NeedsSteps(const wire::ClientReply& reply, const AtomicCommand& command) {
   if (!command.may_run_stepwise) return false;
   if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
   const Error& error = *reply.error;
-  // Single reads and deletes need neither a leader nor room on its disk.
-  if (!command.has_log && command.needs_no_room) {
-    return command.only_reads || error.code != Code::kUnknownOutcome;
+  // Single deletes need no room on the leader's disk. Single reads would show several moments.
+  if (!command.has_log && command.needs_no_room && !command.only_reads) {
+    return error.code != Code::kUnknownOutcome;
   }
   // So many keys may never fit into the leader's queue, or into one deadline. A single key is that
   // of a SORT, whose patterns can name any number.
@@ -112,7 +114,14 @@ wire::ClientRequest TakeRequestOf(AtomicCommand* command) {
 // Most pipelined commands run in a batch instead, so the request is built only here.
 RespSteps SendAsProgram(RespSteps::Way way, AtomicCommand command, RespPipeline::Steps stepwise) {
   wire::ClientRequest request = TakeRequestOf(&command);
-  const auto replies = co_await way.Ask(std::move(request));
+  std::optional<wire::ClientRequest> second_try;
+  if (command.only_reads && !command.has_log) second_try = request;
+  auto replies = co_await way.Ask(std::move(request));
+  // A read needs no leader, which may hang or be cut off.
+  if (second_try && replies[0].error && RespIsTemporary(*replies[0].error)) {
+    second_try->is_plain_batch = true;
+    replies = co_await way.Ask(*std::move(second_try));
+  }
   const wire::ClientReply& reply = replies[0];
   if (NeedsSteps(reply, command)) {
     stepwise(

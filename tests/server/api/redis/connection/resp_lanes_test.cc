@@ -75,6 +75,14 @@ TEST_F(RespLanesTest, OnlyABatchOfPlainSetsAndGetsDoesWithoutTheLeader) {
   EXPECT_FALSE(front_.requests()[1].is_plain_batch);
 }
 
+TEST_F(RespLanesTest, AnMgetThatItsLeaderHasFailedIsNotReadKeyByKey) {
+  FailNext(Code::kUnknownOutcome);
+  EXPECT_EQ(Complete("MGET {a}1 {a}2\r\n"), "*2\r\n$-1\r\n$-1\r\n");
+  ASSERT_EQ(front_.requests().size(), 2U);
+  EXPECT_TRUE(node::RunsProgram(front_.requests()[1]));
+  EXPECT_TRUE(front_.requests()[1].is_plain_batch);
+}
+
 TEST_F(RespLanesTest, ARefusedBatchRunsOneByOne) {
   FailNext(Code::kUnavailable);
   EXPECT_EQ(Complete("SET {a}1 v\r\nSET {a}2 v\r\nSADD {a}3 v\r\nSET {a}4 v\r\n"),
