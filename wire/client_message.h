@@ -213,7 +213,7 @@ struct ClientRequest {
   Duration age{};
   // The process makes it for its own work, so background work does not yield to it.
   bool is_background = false;
-  // It is a batch of plain SETs and GETs, which is routed like a single SET.
+  // It is a program of plain SETs and reads, which is routed like a single SET.
   bool is_plain_batch = false;
   // Not 0: the request belongs to this run of a restore (wire/restore_request.h).
   uint64_t restore_run = 0;

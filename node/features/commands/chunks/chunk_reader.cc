@@ -14,6 +14,7 @@
 #include "node/features/commands/chunks/large_command.h"
 #include "node/features/commands/tenure.h"
 #include "node/features/commands/unseen_sets.h"
+#include "node/features/leaders/write_router.h"
 #include "node/features/log/database_logs.h"
 #include "node/inbox.h"
 #include "storage/records/key.h"
@@ -634,7 +635,14 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
 void ChunkReader::ContinueSweeps(OpContext& context, const Run& run) {
   for (const Run::Key& key : run.keys()) {
     if (!key.large || !key.large->written) continue;
-    if (key.large->book->unswept().empty() && !key.large->chunked->has_expired_chunks()) continue;
+    // The leader would otherwise note its own index with the next read, which aborts a WATCH.
+    const bool has_bypassed_leader =
+        run.kind == Run::Kind::kProgram && !run.coordination().linearizable() &&
+        context.router.leadership().LeaderOf(run.coordination().placement) != kSelf;
+    if (key.large->book->unswept().empty() && !key.large->chunked->has_expired_chunks() &&
+        !has_bypassed_leader) {
+      continue;
+    }
     context.inbox.large.push_back(
         {.coordination = {.key = key.key}, .words = PackWords({&types::kTend, 1})});
   }
