@@ -86,7 +86,7 @@ struct PutVerb {
 // A delete coordinated here: Record::Delete. Results as for PutVerb. Deleting what was never seen
 // writes nothing; and kUnavailable where all that this replica holds is less than it held. With a
 // `seen` that has chunks, and without `seen` of any collection, it removes nothing, unless the key
-// has several plain values. kConflict if that key has one plain value, which `seen` lacks.
+// has several plain values.
 struct DeleteVerb {
   std::optional<lattice::CausalContext> seen;  // nullopt: all that this replica holds
 };
