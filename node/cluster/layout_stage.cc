@@ -114,6 +114,13 @@ bool LayoutStage::Review(const ring::Layout& newest, const ring::FormerMembers& 
   });
 }
 
+bool LayoutStage::DropReadmissions(const ring::FormerMembers& former, uint64_t version) {
+  // By the version of the staged change, any member that has restarted since would drop it.
+  return DropIf(&record_, [&](const Staged& staged) {
+    return staged.change.admits() && former.MayHaveLeftAfter(staged.change.member.id, version);
+  });
+}
+
 bool LayoutStage::Join(const LayoutStage& other) {
   lattice::Record before = record_;
   record_.Join(other.record_);

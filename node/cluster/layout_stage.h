@@ -41,6 +41,9 @@ class LayoutStage {
   // Drops what this layout has done or made impossible, and the admission of a node that has joined
   // and left since. True: there was any.
   bool Review(const ring::Layout& newest, const ring::FormerMembers& former);
+  // Drops the admission of a node that may have joined and left in layouts that this member has
+  // missed since `version`. True: there was any.
+  bool DropReadmissions(const ring::FormerMembers& former, uint64_t version);
   void Clear() { record_.Delete(record_.context()); }
   // What another member knows. True: that was news.
   bool Join(const LayoutStage& other);

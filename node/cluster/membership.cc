@@ -531,6 +531,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   if (newer) settings_.Learn(*std::move(newer));
   if (*learnt) Changed();
   JoinLog(context, news.log);
+  if (*learnt && stage_.DropReadmissions(former_, version_before)) TellAll(context);
   const bool among_members = IsMember() && history_->newest().Find(from) != nullptr;
   const bool stage_missing = among_members && JoinStage(context, news.stage);
   const auto missing = theirs->Join(*history_);

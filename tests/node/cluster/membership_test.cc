@@ -194,6 +194,13 @@ TEST_F(ReturningMemberTest, NoLongerOffersTheNodeToOperators) {
   EXPECT_TRUE(bench_.cluster().StagedWith({}).empty());
 }
 
+TEST_F(ReturningMemberTest, NoLongerOffersTheNodeAfterLayoutsThatItHasMissed) {
+  AskToJoin(/*waits=*/true);
+  HearOnlyOfTheEnd();
+  EXPECT_TRUE(bench_.cluster().Askers().empty());
+  EXPECT_TRUE(bench_.cluster().StagedWith({}).empty());
+}
+
 // This node has handed over its data, while an operator's order about it waits.
 class EmptiedMemberTest : public MemberTest {
  protected:
