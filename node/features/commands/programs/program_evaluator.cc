@@ -114,9 +114,13 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                  .timed_out = timed_out && !is_cut_short};
   run.outcome.flushes = overlay.has_flushed() && !overlay.taken_back();
   // A flush has not deleted the guessed keys, and a listing is outdated once they are confirmed.
-  // But a script that uses every listed key must end, however quickly other clients add more.
-  const bool lists = !run.listings.empty() && run.rounds() < Run::kRoundsMax / 4;
-  if (overlay.has_flushed() || lists) run.outcome.is_guess = false;
+  // So is the count of subscribers in the reply of PUBLISH. But a script that uses every listed key
+  // must end, however quickly other clients add more.
+  const bool publishes = std::ranges::any_of(
+      run.requests, [](const Run::Request& each) { return !each.output.published.empty(); });
+  const bool goes_stale =
+      (publishes || !run.listings.empty()) && run.rounds() < Run::kRoundsMax / 4;
+  if (overlay.has_flushed() || goes_stale) run.outcome.is_guess = false;
   auto changes = overlay.Changes();
   run.outcome.changes.reserve(changes.size());
   for (auto& [key, edit] : changes) {

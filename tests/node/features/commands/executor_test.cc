@@ -689,6 +689,18 @@ TEST_F(UndeclaredKeysTest, AProgramRunsAgainWhereItHasGuessedWrong) {
   EXPECT_EQ(runs_, 2u);
 }
 
+TEST_F(UndeclaredKeysTest, AProgramCountsAClientThatSubscribesWhileItsGuessIsConfirmed) {
+  program_ = [&](const ProgramInput& input) {
+    Call(input, "doing", {"SET", Call(input, "0", {"GET"}).value()});
+    const char* const subscribers = runs_ == 1 ? "0" : "1";
+    return ProgramOutput{.reply = subscribers, .published = {{.channel = "news"}}};
+  };
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(bench_.Reply(ticket)->result, "1");
+  EXPECT_EQ(runs_, 2u);
+}
+
 class SlicedRunTest : public ExecutorTest {
  protected:
   static NodeOptions WithSlices() {
