@@ -17,4 +17,8 @@ eddy_python_test(lint_linters_fire SCRIPT linters_fire_test.py)
 set_property(TEST lint_linters_fire APPEND PROPERTY LABELS lint)
 eddy_python_test(lint_version SCRIPT version_test.py QUICK)
 set_property(TEST lint_version APPEND PROPERTY LABELS lint)
+# The sanitizers define these functions themselves.
+if(NOT EDDY_SANITIZE)
+  eddy_python_test(monotonic_waits_test SCRIPT monotonic_waits_test.py QUICK)
+endif()
 eddy_python_test(lint_headers SCRIPT headers_test.py ARGS ${CMAKE_BINARY_DIR} TIMEOUT 1800 PROCESSORS 4 LONG)

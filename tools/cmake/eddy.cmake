@@ -33,6 +33,9 @@ endif()
 # An index out of range or an empty optional ends the process instead of reading what is not ours; the price is a
 # compare and a branch.
 target_compile_definitions(eddy_options INTERFACE _GLIBCXX_ASSERTIONS)
+# A compiler that was itself built for an old glibc lets condition variables wait for a time of day. Setting the clock back
+# would then stall the thread that syncs writes.
+target_compile_definitions(eddy_options INTERFACE _GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 
 if(EDDY_SANITIZE)
   # Without recovery, so that a finding fails the test also where it happens in a process that the test started.
