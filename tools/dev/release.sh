@@ -9,8 +9,7 @@ package_of() {
   local file owner
   file=$(readlink -f "$1")
   owner=$(dpkg-query -S "$file" 2>/dev/null || dpkg-query -S "${file#/usr}" 2>/dev/null) ||
-    die "$1 is not from a Debian package, so its licence is unknown. Build with Debian's compiler and libraries:" \
-      "delete build/, and set CXX=/usr/bin/g++ and LD_LIBRARY_PATH=/usr/lib/$(uname -m)-linux-gnu"
+    die "$1 is not from a Debian package, so its licence is unknown. Build on a Debian that has only its own compiler and libraries"
   say "${owner%%: *}"
 }
 
