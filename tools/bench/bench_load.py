@@ -12,7 +12,7 @@ def command_of(servers, **options):
     command = [os.path.join(servers.bin, "eddyctl"), "bench", "--json"]
     options = {name: getattr(servers, name) for name in ("node", "door") if name not in options} | options
     for name, value in options.items():
-        name = name.replace("_", "-")
+        name = "listener" if name == "door" else name.replace("_", "-")
         command += ["--" + name, str(value)] if not isinstance(value, bool) else ["--" + name if value else "--no-" + name]
     if options["door"] in ("native", "resp"):
         command += ["--cluster", "bench"]

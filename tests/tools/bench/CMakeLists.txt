@@ -1,7 +1,8 @@
 eddy_python_test(apps_bench_test SCRIPT apps_bench_test.py TIMEOUT 750 COST 60 PROCESSORS 2 LONG)
 eddy_python_test(redis_benchmark_test SCRIPT redis_benchmark_test.py TIMEOUT 250 COST 15 PROCESSORS 2 LONG)
 eddy_python_test(backup_bench_test SCRIPT backup_bench_test.py COST 10 PROCESSORS 2 LONG)
-eddy_python_test(bench_test SCRIPT bench_test.py COST 15 PROCESSORS 2 LONG)
+# Not in the long tier, because the packages are trained with the same loads.
+eddy_python_test(bench_test SCRIPT bench_test.py COST 15 PROCESSORS 2)
 eddy_python_test(catch_up_bench_test SCRIPT catch_up_bench_test.py TIMEOUT 600 COST 150 PROCESSORS 2 LONG)
 eddy_python_test(commands_bench_test SCRIPT commands_bench_test.py COST 20 PROCESSORS 2 LONG)
 eddy_python_test(fault_bench_test SCRIPT fault_bench_test.py COST 40 PROCESSORS 2 LONG)
