@@ -154,7 +154,7 @@ void LossMarker::Propose(Now now, const Config& config,
   order_at_ = now.monotonic + kLossOrderPause;
   if (cluster->Waits(order_)) return;
   const cluster::Settings& settings = cluster->settings();
-  order_ = fmt::format("{:016x}{:016x}", random->Next(), random->Next());
+  order_ = random->NextId<Id128<void>>().ToHex();
   cluster::SettingsOrder order{
       .id = order_,
       .by = fmt::format("{}, {}", config.name, SayOccasion(changes.front())),

@@ -532,7 +532,7 @@ Result<SettingsOrder> ReadSettingsOrder(const ProcessSubject& process, const Jso
   }
   const std::string by = arguments.value("by", "");
   SettingsOrder order{
-      .id = fmt::format("{:016x}{:016x}", process.random.Next(), process.random.Next()),
+      .id = process.random.NextId<Id128<void>>().ToHex(),
       .by = fmt::format("{}, through {}", by.empty() ? "somebody" : by, process.config.name),
       .at = process.now.wall,
       .changes = {}};

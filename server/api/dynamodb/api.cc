@@ -291,7 +291,7 @@ class Api::State {
     Reply reply{.status = answer ? 200 : answer.error().HttpStatus(),
                 .type = type,
                 .body = answer ? *std::move(answer) : body_of(answer.error()),
-                .request_id = IdToHex(random.Next(), random.Next())};
+                .request_id = random.NextId<Id128<void>>().ToHex()};
     reply.crc32 = static_cast<uint32_t>(
         crc32_z(0, reinterpret_cast<const Bytef*>(reply.body.data()), reply.body.size()));
     return reply;
