@@ -12,7 +12,7 @@ import unittest
 BUILD = sys.argv.pop(1)
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
-from commands import Commands  # noqa: E402
+from commands import Commands, require_debian_compiler  # noqa: E402
 
 CONFIG = "/etc/eddy/eddy.toml"
 RELEASED = "9238792a"  # 0.6.0, whose programs are in EDDY_OLD_BIN
@@ -21,6 +21,7 @@ run, must = COMMANDS.run, COMMANDS.must
 
 
 def setUpModule():
+    require_debian_compiler()
     unittest.addModuleCleanup(must, "./dev", "docker", "stop-engine")
     must("./dev", "docker", "image", "--bin", harness.BIN, seconds=1200)
 

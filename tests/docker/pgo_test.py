@@ -9,11 +9,15 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
-from commands import ROOT, Commands  # noqa: E402
+from commands import ROOT, Commands, require_debian_compiler  # noqa: E402
 
 must = Commands(harness.daemon_environment()).must
 PROCESS_TESTS = ("redis/types_test", "clients/http_test", "redis/functions_test", "operations/kill_test",
                  "operations/rot_test", "redis/transactions_test")
+
+
+def setUpModule():
+    require_debian_compiler()
 
 
 class ProfileGuidedTest(unittest.TestCase):

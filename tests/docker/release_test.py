@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "lint"))
 import debian13_test  # noqa: E402
 import doc_links_test  # noqa: E402
 import harness  # noqa: E402
-from commands import ROOT, Commands  # noqa: E402
+from commands import ROOT, Commands, require_debian_compiler  # noqa: E402
 
 COMMANDS = Commands(harness.daemon_environment())
 run, must = COMMANDS.run, COMMANDS.must
@@ -24,6 +24,10 @@ NOBODY = 65534
 ISOLATED = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc")
 ENTER = f"""mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && "$1" ip link set lo up &&
 exec chroot --userspec={NOBODY}:{NOBODY} "$0" /usr/bin/env -i PATH=/usr/bin:/bin sh -ec "cd '/opt/my programs'/eddy-*; $2\""""
+
+
+def setUpModule():
+    require_debian_compiler()
 
 
 def release(out, *parts):

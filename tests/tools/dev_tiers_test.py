@@ -5,6 +5,7 @@ usage: dev_tiers_test.py BUILD_DIR
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -31,6 +32,19 @@ class TiersTest(unittest.TestCase):
             labels = {label for each in test["properties"] if each["name"] == "LABELS" for label in each["value"]}
             self.assertEqual(len(labels & TIERS), 1, test["name"])
             self.assertEqual("extended" in labels, bool(labels & {"gate", "deep"}), test["name"])
+
+
+class PackagingTest(unittest.TestCase):
+    def test_another_compiler_is_refused_before_anything_is_built(self):
+        with tempfile.TemporaryDirectory() as root:
+            shutil.copytree(Path(os.environ["EDDY_ROOT"], "tools/dev"), Path(root, "tools/dev"))
+            dev = shutil.copy(Path(os.environ["EDDY_ROOT"], "dev"), root)
+            compiler = shutil.copy("/bin/true", Path(root, "g++"))
+            for words in (["deb"], ["release", "deb"], ["release", "archive"]):
+                done = subprocess.run([dev, *words], env={**os.environ, "CXX": str(compiler)}, capture_output=True, text=True, timeout=60)
+                self.assertEqual(done.returncode, 1)
+                self.assertIn(f"need Debian's own compiler, but this build uses {compiler}", done.stderr)
+                self.assertFalse(Path(root, "build").exists())
 
 
 class ProgressTest(unittest.TestCase):

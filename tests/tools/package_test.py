@@ -8,6 +8,8 @@ import sys
 import tempfile
 import unittest
 
+from tests.docker.commands import require_debian_compiler
+
 BUILD = sys.argv.pop(1)
 
 
@@ -17,6 +19,10 @@ def run(*words):
     if ended.returncode != 0:
         raise AssertionError("%s: %s%s" % (words, ended.stdout, ended.stderr))
     return ended.stdout
+
+
+def setUpModule():
+    require_debian_compiler()
 
 
 class PackageTest(unittest.TestCase):

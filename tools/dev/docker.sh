@@ -98,6 +98,7 @@ docker_build() {
 # docker_image BIN: makes the image `eddy`. Where this machine is what the image is, of the programs in BIN, which saves
 # compiling a second time.
 docker_image() {
+  local name library
   mkdir -p "$dockerd_dir"
   # Others pull the base image while they build.
   if ((EUID == 0)) && ! docker image inspect debian:bookworm-slim >/dev/null 2>&1 && [[ $system == bookworm ]]; then
@@ -105,9 +106,13 @@ docker_image() {
     docker/base-image
   fi
   if [[ $system == bookworm ]]; then
-    mkdir -p build/image
+    mkdir -p build/image/lib
     strip -o build/image/eddyd "$1/eddyd"
     strip -o build/image/eddyctl "$1/eddyctl"
+    # The programs need the C++ libraries of their compiler, which may be newer than Debian's.
+    ldd "$1/eddyd" | awk '$1 ~ /^lib(stdc\+\+|gcc_s)\.so/ { print $1, $3 }' | while read -r name library; do
+      strip -o "build/image/lib/$name" "$library"
+    done
     tools/dev/notices.sh >build/image/third-party.txt
     say "Making the image eddy of $1"
     docker_build --target runtime -t eddy-runtime -f docker/Dockerfile

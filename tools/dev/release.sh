@@ -120,7 +120,7 @@ TXT
 }
 
 release() {
-  local bin='' out='' parts=() part version work made cpack_config
+  local bin='' out='' parts=() given part version work made cpack_config
   while (($#)); do
     case $1 in
       --bin=* | --out=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
@@ -137,17 +137,19 @@ release() {
   [[ ${parts[*]} != *clients* ]] || { install python3; /usr/bin/python3 tests/cluster/clients/toolchains.py python3 node mvn; } ||
     die "install that, or leave the clients out: ./dev release archive deb image"
   [[ -z $out || -z $(ls -A "$out" 2>/dev/null) ]] || die "$out is not empty. Pass a new directory to --out"
+  given=$bin
+  bin=${bin:-$root/build/$preset/bin}
+  # The preset pgo compiles only eddyd, and takes the rest from the preset release.
+  cpack_config=$(dirname "${bin/%\/pgo\/bin//release/bin}")/CPackConfig.cmake
+  [[ ! ${parts[*]} =~ archive|deb ]] || check_packaging_compiler "${cpack_config%/*}"
   SOURCE_DATE_EPOCH=$(git log -1 --format=%ct) || die "a release names its commit, so make it in a git checkout"
   export SOURCE_DATE_EPOCH
   umask 022
 
-  if [[ -z $bin ]]; then
+  if [[ -z $given ]]; then
     check_release_tree
     build_programs eddyd eddyctl package_files
-    bin=$root/build/$preset/bin
   fi
-  # The preset pgo compiles only eddyd, and takes the rest from the preset release.
-  cpack_config=$(dirname "${bin/%\/pgo\/bin//release/bin}")/CPackConfig.cmake
   [[ ${parts[*]} != *deb* || -f ${cpack_config%/*}/package/eddyctl.1.gz ]] ||
     die "the Debian packages need the rest of the build beside $bin. Run ./dev build package_files there, or name the other parts"
 
