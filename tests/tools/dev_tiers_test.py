@@ -1,4 +1,5 @@
-"""Every test is in one tier of ./dev test, ./dev reports progress while a long command is silent, and ./dev up serves early.
+"""Every test is in one tier of ./dev test, ./dev reports progress while a long command is silent, ./dev up serves early,
+and releases are made only with Debian's compiler.
 
 usage: dev_tiers_test.py BUILD_DIR
 """
@@ -13,6 +14,7 @@ import unittest
 from pathlib import Path
 
 BUILD = sys.argv.pop(1)
+BOOKWORM = "VERSION_CODENAME=bookworm" in Path("/etc/os-release").read_text()  # the only system that releases an image
 TIERS = {"quick", "gate", "deep", "long"}
 
 
@@ -40,11 +42,19 @@ class PackagingTest(unittest.TestCase):
             shutil.copytree(Path(os.environ["EDDY_ROOT"], "tools/dev"), Path(root, "tools/dev"))
             dev = shutil.copy(Path(os.environ["EDDY_ROOT"], "dev"), root)
             compiler = shutil.copy("/bin/true", Path(root, "g++"))
-            for words in (["deb"], ["release", "deb"], ["release", "archive"]):
+            for words in (["deb"], ["release", "deb"], ["release", "archive"], *([["release", "image"]] if BOOKWORM else [])):
                 done = subprocess.run([dev, *words], env={**os.environ, "CXX": str(compiler)}, capture_output=True, text=True, timeout=60)
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(f"need Debian's own compiler, but this build uses {compiler}", done.stderr)
                 self.assertFalse(Path(root, "build").exists())
+
+    def test_the_default_compiler_is_not_blamed_for_programs_from_elsewhere(self):
+        with tempfile.TemporaryDirectory() as folder:
+            compiler = shutil.copy("/bin/true", Path(folder, "g++"))
+            done = subprocess.run(["./dev", "release", "archive", "--bin", f"{folder}/bin", "--out", f"{folder}/out"],
+                                  cwd=os.environ["EDDY_ROOT"], env={**os.environ, "CXX": str(compiler)},
+                                  capture_output=True, text=True, timeout=60)
+        self.assertIn("has no eddyd and eddyctl", done.stderr)
 
 
 class ProgressTest(unittest.TestCase):

@@ -141,7 +141,8 @@ release() {
   bin=${bin:-$root/build/$preset/bin}
   # The preset pgo compiles only eddyd, and takes the rest from the preset release.
   cpack_config=$(dirname "${bin/%\/pgo\/bin//release/bin}")/CPackConfig.cmake
-  [[ ! ${parts[*]} =~ archive|deb ]] || check_packaging_compiler "${cpack_config%/*}"
+  # Programs without their build folder name no compiler. package_of checks their libraries for the archive.
+  if [[ ${parts[*]} != clients && (-z $given || -f $cpack_config) ]]; then check_packaging_compiler "${cpack_config%/*}"; fi
   SOURCE_DATE_EPOCH=$(git log -1 --format=%ct) || die "a release names its commit, so make it in a git checkout"
   export SOURCE_DATE_EPOCH
   umask 022
