@@ -52,6 +52,9 @@ bool IsOfRequest(const StoreVerb& verb) {
                               std::holds_alternative<JoinVerb>(verb.action));
 }
 
+// Whether it counts against TurnLimits::own_bytes_max.
+bool IsOwn(const StoreVerb& verb) { return !verb.is_replica_write && !verb.background; }
+
 bool JoinsTombstone(const StoreVerb& verb) {
   const auto* join = std::get_if<JoinVerb>(&verb.action);
   return join != nullptr && !IsPatch(join->record) && !IsVoted(join->record) &&
@@ -130,15 +133,15 @@ void Turns::ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results) {
   if (waiting_count_ > 0) {
     if (const auto behind = waiting_.find(verb.key); behind != waiting_.end()) {
       if (RefuseIfFull(verb, results)) return;
-      const size_t bytes = BytesOf(verb);
-      return Wait(&behind->second, {std::move(verb)}, bytes);
+      BeginWait(verb);
+      return behind->second.push_back({std::move(verb)});
     }
   }
   Fetch fetch;
   if (ExecuteOne(&verb, &fetch, results) || RefuseIfFull(verb, results)) return;
   const std::string key = verb.key;
-  const size_t bytes = BytesOf(verb);
-  Wait(&waiting_[key], {std::move(verb)}, bytes);
+  BeginWait(verb);
+  waiting_[key].push_back({std::move(verb)});
   Read(key, std::move(fetch));
 }
 
@@ -155,7 +158,8 @@ void Turns::ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* re
   for (size_t part = 0; part < batch.size(); ++part) {
     const StoreVerb& verb = waiting.verbs[part];
     waiting.bytes += BytesOf(verb);
-    Wait(&waiting_[verb.key], {.verb = {}, .batch = last_batch_, .part = part}, BytesOf(verb));
+    BeginWait(verb);
+    waiting_[verb.key].push_back({.verb = {}, .batch = last_batch_, .part = part});
   }
   if (behind == 0) ReadMissing(&waiting);
 }
@@ -180,15 +184,15 @@ void Turns::ReadMissing(Batch* batch) {
   }
 }
 
-bool Turns::IsFull() const {
-  return largest_.Besides(waiting_bytes_) + uncommitted_bytes_ >= limits_.bytes_waiting_max;
+bool Turns::HasRoomToWait(const StoreVerb& verb) const {
+  if (IsRead(verb)) return true;
+  if (IsOwn(verb)) return own_waiting_for_rows_.BesidesLargest() < limits_.own_bytes_max;
+  return waiting_for_rows_.BesidesLargest() + uncommitted_bytes_ < limits_.bytes_waiting_max;
 }
 
 bool Turns::RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results) {
-  if (uncommitted_bytes_ > 0 && IsFull()) WriteExecuted(results);
-  if (waiting_count_ < limits_.reads_waiting_max && !IsFull()) {
-    return false;
-  }
+  if (uncommitted_bytes_ > 0 && !HasRoomToWait(verb)) WriteExecuted(results);
+  if (waiting_count_ < limits_.reads_waiting_max && HasRoomToWait(verb)) return false;
   ++counters_.refused_busy;
   results->push_back(
       Refusal(verb, Error{Code::kBusy, fmt::format("{} reads and {} KiB of writes wait for the "
@@ -197,11 +201,16 @@ bool Turns::RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* result
   return true;
 }
 
-void Turns::Wait(Line* line, Waiter waiter, size_t bytes) {
+void Turns::BeginWait(const StoreVerb& verb) {
   ++waiting_count_;
-  largest_.Note(waiting_bytes_, bytes);
-  waiting_bytes_ += bytes;
-  line->push_back(std::move(waiter));
+  waiting_for_rows_.Add(BytesOf(verb));
+  if (IsOwn(verb)) own_waiting_for_rows_.Add(BytesOf(verb));
+}
+
+void Turns::EndWait(bool is_own, size_t verbs, size_t bytes) {
+  waiting_count_ -= verbs;
+  waiting_for_rows_.bytes -= bytes;
+  if (is_own) own_waiting_for_rows_.bytes -= bytes;
 }
 
 std::optional<Error> Turns::Refuses(const StoreVerb& verb) {
@@ -210,10 +219,9 @@ std::optional<Error> Turns::Refuses(const StoreVerb& verb) {
     ++counters_.refused_no_room;
     return no_room_;
   }
-  if (store_->waiting() < limits_.writes_waiting_max &&
-      uncommitted_bytes_ < limits_.bytes_waiting_max) {
-    return std::nullopt;
-  }
+  const bool has_room = IsOwn(verb) ? own_uncommitted_.BesidesLargest() < limits_.own_bytes_max
+                                    : uncommitted_bytes_ < limits_.bytes_waiting_max;
+  if (has_room && store_->waiting() < limits_.writes_waiting_max) return std::nullopt;
   ++counters_.refused_busy;
   return Error{Code::kBusy, fmt::format("{} writes wait for the disk, with {} KiB: try again later",
                                         store_->waiting(), uncommitted_bytes_ / 1024)};
@@ -262,7 +270,10 @@ void Turns::NoteExecuted(const StoreVerb& verb, size_t bytes, size_t waiting, si
   awaited_ = awaited_ || (!verb.background && store_->waiting() > waiting);
   // A read waits too, where what it would show is not on disk yet; and may have found damage.
   uncommitted_ = uncommitted_ || store_->staged();
-  if (uncommitted_) uncommitted_bytes_ += bytes + undo().TakeNewBytes();
+  if (!uncommitted_) return;
+  bytes += undo().TakeNewBytes();
+  uncommitted_bytes_ += bytes;
+  if (IsOwn(verb)) own_uncommitted_.Add(bytes);
 }
 
 void Turns::Read(std::string key, Fetch fetch) {
@@ -346,8 +357,7 @@ void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string
     fetch.shared = line.size() > 1;
     const size_t bytes = BytesOf(line.front().verb);
     if (!ExecuteOne(&line.front().verb, &fetch, results)) return Read(key, std::move(fetch));
-    --waiting_count_;
-    waiting_bytes_ -= bytes;
+    EndWait(IsOwn(line.front().verb), 1, bytes);
     line.pop_front();
   }
   if (line.empty()) {
@@ -359,8 +369,7 @@ void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string
   batch->fetches[line.front().part] = std::move(fetch);
   if (--batch->awaited > 0) return;
   if (!ExecuteBatch(batch->verbs, batch->fetches, results)) return ReadMissing(batch);
-  waiting_count_ -= batch->verbs.size();
-  waiting_bytes_ -= batch->bytes;
+  EndWait(IsOwn(batch->verbs.front()), batch->verbs.size(), batch->bytes);
   for (const StoreVerb& verb : batch->verbs) {
     waiting_.at(verb.key).pop_front();
     freed->push_back(verb.key);
@@ -375,6 +384,7 @@ void Turns::WriteExecuted(std::vector<StoreResult>* results) {
   if (health.stalled && !health.refuses_writes) return;
   uncommitted_ = false;
   uncommitted_bytes_ = 0;
+  own_uncommitted_ = {};
   ++counters_.commits;
   sync_awaited_ |= std::exchange(awaited_, false);
   const uint64_t commit = store_->Commit(results);

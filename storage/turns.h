@@ -65,7 +65,12 @@ struct TurnLimits {
   size_t strict_scans_waiting_max = 4096;  // besides: those of tables, for which clients wait
   // What those hold that wait for a read, besides the largest, or, executed, for an engine that
   // takes nothing. One that takes it is given a turn with more in several writes.
+  // Beyond it, replica writes and background work are refused, because they are tried again.
   size_t bytes_waiting_max = 128 * 1024 * 1024;
+  // The node's own writes have a separate limit, in each of the two queues and besides the largest,
+  // because a refusal would reach a client. The node stops admitting writes well before it (see
+  // `is_behind`), so it only bounds those whose size the node could not foresee.
+  size_t own_bytes_max = 512 * 1024 * 1024;
   // How much of the background one turn does: half a millisecond's work or so, which is many times
   // what a turn costs by itself.
   size_t background_rows = 64;
@@ -144,7 +149,7 @@ class Turns {
   // Verbs that wait for a read, and for a sync.
   size_t reads_waiting() const { return waiting_count_; }
   size_t writes_waiting() const { return store_->waiting(); }
-  size_t bytes_waiting() const { return waiting_bytes_ + uncommitted_bytes_; }
+  size_t bytes_waiting() const { return waiting_for_rows_.bytes + uncommitted_bytes_; }
 
  protected:
   // Every verb but scans passes one of these: the simulator looks on.
@@ -173,6 +178,14 @@ class Turns {
   };
   // Most lines have one waiter, for which a deque would allocate twice.
   using Line = std::list<Waiter>;
+  // The bytes of the writes in a queue.
+  struct Backlog {
+    void Add(size_t more) { largest.Note(std::exchange(bytes, bytes + more), more); }
+    size_t BesidesLargest() const { return largest.Besides(bytes); }
+
+    size_t bytes = 0;
+    LargestWaiting largest;
+  };
 
   // Behind those that wait for the same record.
   void ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results);
@@ -191,11 +204,14 @@ class Turns {
                     const std::vector<StoreResult>& results);
   // Why this write is not taken; nullopt: it is.
   std::optional<Error> Refuses(const StoreVerb& verb);
-  bool IsFull() const;
+  // Whether the limits on bytes let this verb wait for its row.
+  bool HasRoomToWait(const StoreVerb& verb) const;
   bool RefuseIfFull(const StoreVerb& verb, std::vector<StoreResult>* results);
   // Gives the engine what was executed since the last time, unless it stalls.
   void WriteExecuted(std::vector<StoreResult>* results);
-  void Wait(Line* line, Waiter waiter, size_t bytes);
+  // Count a verb among those that wait for a row, and no longer.
+  void BeginWait(const StoreVerb& verb);
+  void EndWait(bool is_own, size_t verbs, size_t bytes);
   void Read(std::string key, Fetch fetch);
   // After the sync that is under way or wanted, if many of its keys wait for that.
   void GlanceWhenSynced(StoreVerb verb, std::vector<StoreResult>* results);
@@ -211,8 +227,8 @@ class Turns {
   std::map<uint64_t, Batch> batches_;              // that wait
   uint64_t last_batch_ = 0;
   size_t waiting_count_ = 0;
-  size_t waiting_bytes_ = 0;
-  LargestWaiting largest_;
+  Backlog waiting_for_rows_;
+  Backlog own_waiting_for_rows_;  // a part of that
   // Each kind has its own limit, so that clients cannot keep a repair from reading.
   struct ScansUnderWay {
     size_t& Like(const ScanVerb& scan);
@@ -229,6 +245,7 @@ class Turns {
   bool uncommitted_ = false;
   bool awaited_ = false;  // by a client, some of that
   size_t uncommitted_bytes_ = 0;
+  Backlog own_uncommitted_;  // a part of that
   uint64_t last_commit_ = 0;
   uint64_t synced_commit_ = 0;
   bool wants_sync_ = false;    // something new, or one has ended and not covered all

@@ -329,6 +329,8 @@ struct StoreVerb {
   bool continues_batch = false;
   // It is stored even on a full disk, because it results from commands that need no room.
   bool uses_reserve = false;
+  // Another node has sent this write, and asks again or keeps a hint if it is refused.
+  bool is_replica_write = false;
   HintOverflow hint_overflow = HintOverflow::kRefuse;
   Drafting drafting = Drafting::kNever;
   // Of a draft: a later one of its series has the same key, and is made of its record.

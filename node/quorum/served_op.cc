@@ -90,7 +90,8 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
                            .durability = static_cast<storage::Durability>(request.durability),
                            .action = storage::JoinVerb{std::move(record), request.overwrites},
                            .background = request.background,
-                           .uses_reserve = request.uses_reserve});
+                           .uses_reserve = request.uses_reserve,
+                           .is_replica_write = true});
     if (request.hint_for.IsNone()) return;
     context.counters.Add(Count::kHintsKept);
     context.hints.Note(request.hint_for, storage::TokenRangeOf(storage::TokenOfKey(verb.key)));

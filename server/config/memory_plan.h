@@ -59,6 +59,8 @@ struct MemoryPlan {
   // Ceilings.
   size_t extra_trees() const { return (engine_blocks() + records) / 2; }  // from the caches
   size_t large_reads() const { return requests / 2; }
+  // That wait for the engine: the budgets for the writes of clients and for forwarded ones.
+  size_t own_writes() const { return 2 * requests; }
   size_t program_records() const { return limit / 2; }  // of one transaction or script
   size_t command_chunks() const;                        // that one command touches
   size_t score_orders() const { return limit / 4; }

@@ -22,9 +22,9 @@
 // thousands of retries.
 //
 // RocksDB can also stop writes altogether for seconds, on any replica and without warning. Writes
-// therefore get more time under heavy load. When the store's queue fills, the node refuses replica
-// writes first, because their coordinators ask again, whereas a write that it coordinates itself
-// would fail. For the same reason a full queue to a peer drops replica writes, which become hints,
+// therefore get more time under heavy load. When the store's queue fills, it refuses only replica
+// writes (storage/turns.h), because their coordinators ask again, whereas a write that has been
+// admitted here would fail. For the same reason a full queue to a peer drops replica writes, which become hints,
 // but no forwarded request.
 #pragma once
 

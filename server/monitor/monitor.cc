@@ -124,7 +124,7 @@ void AddStoreCounters(const Shard& shard, const AddCounter& add) {
   add("store_disk_reads", store.disk_reads);
   add("store_commits", store.commits);
   add("store_syncs", store.syncs);
-  add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
+  add("store_refused_busy", store.refused_busy);
   add("hints_refused", shard.store().turns().hints().refused());
   uint64_t hinted_keys = 0;
   for (const auto& [owner, usage] : shard.store().turns().hints().usage())

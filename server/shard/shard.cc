@@ -131,7 +131,8 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
       store_(setting.loop, setting.engine,
              MakeStore(setting, &trees_, &tree_journal_, &changes_, &sizes_, identity),
              StoreRunnerOptions{.reader_threads = static_cast<unsigned>(config_.reader_threads),
-                                .limits = {.bytes_waiting_max = plan_.store_writes()},
+                                .limits = {.bytes_waiting_max = plan_.store_writes(),
+                                           .own_bytes_max = plan_.own_writes()},
                                 .bytes_read_max = plan_.store_reads()},
              [this] { arrived_ = true; }),
       node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, view,
@@ -194,7 +195,6 @@ bool Shard::RunEffects() {
     if (i + 1 < answers.size()) ExpectTicket(answers[i + 1].ticket);
     Answer(std::move(answers[i]));
   }
-  RefuseVerbsWithoutRoom();
   Execute(&effects_.verbs);
   return true;
 }
@@ -327,38 +327,8 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
     const size_t bytes = write->record.size();
     if (bytes >= Admission::kLargeRecordBytes) governor_.NoteRecord(bytes, clock());
-    if (store_.turns().is_behind()) return DeliverWhileBehind(from, std::move(message), bytes);
   }
   Deliver(from, std::move(message));
-}
-
-// The coordinator of a replica write asks again if the store is busy, whereas a write that this
-// node coordinates would fail. So replica writes leave the last third of the store's queue free.
-void Shard::DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes) {
-  const bool has_room =
-      store_.turns().bytes_waiting() + replica_bytes_ < plan_.store_writes() / 3 * 2;
-  const size_t earlier = node_.effects().verbs.size();
-  Deliver(from, std::move(write));
-  if (has_room) {
-    replica_bytes_ += bytes;
-    return;
-  }
-  for (const storage::StoreVerb& verb : std::span(node_.effects().verbs).subspan(earlier)) {
-    if (std::holds_alternative<storage::JoinVerb>(verb.action)) verbs_without_room_.insert(verb.id);
-  }
-}
-
-void Shard::RefuseVerbsWithoutRoom() {
-  replica_bytes_ = 0;
-  if (verbs_without_room_.empty()) return;
-  std::erase_if(effects_.verbs, [&](const storage::StoreVerb& verb) {
-    return verbs_without_room_.contains(verb.id);
-  });
-  for (const uint64_t id : std::exchange(verbs_without_room_, {})) {
-    ++replica_writes_refused_;
-    results_.push_back(
-        {.id = id, .record = Fail(Code::kBusy, "writes wait for the disk: try again later")});
-  }
 }
 
 void Shard::PeerDown(NodeId peer, bool closed) {

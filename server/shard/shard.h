@@ -16,7 +16,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -169,7 +168,6 @@ class Shard final : AdmissionStage::Host {
   size_t LargeRecordBytes() const;
   uint64_t too_late() const { return too_late_; }
   uint64_t crowded_out() const { return crowded_out_; }
-  uint64_t replica_writes_refused() const { return replica_writes_refused_; }
 
  private:
   // Requests at the node, by ticket.
@@ -202,8 +200,6 @@ class Shard final : AdmissionStage::Host {
 
   MonotonicTime clock() { return host_.now().monotonic; }
   void Deliver(NodeId from, wire::PeerMessage&& message);
-  void DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes);
-  void RefuseVerbsWithoutRoom();
   void AnswerRefused();
   void Refuse(const wire::ClientRequest& request, ReplyCallback done, Door door,
               MonotonicTime since, Error error);
@@ -242,10 +238,6 @@ class Shard final : AdmissionStage::Host {
   storage::RecordSizes sizes_;
   AdmissionStage admission_;
   MemoryGovernor governor_;
-  // Of the replica writes that have arrived in this turn while the store is behind.
-  size_t replica_bytes_ = 0;
-  std::set<uint64_t> verbs_without_room_;
-  uint64_t replica_writes_refused_ = 0;
   storage::TreeKeeper trees_;
   storage::TreeJournal tree_journal_;
   storage::ChangeLog changes_;

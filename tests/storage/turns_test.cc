@@ -65,6 +65,11 @@ class TurnsTest : public testing::Test {
     put.sibling = {.dot = {.actor = {1, 1}, .counter = ++counter_}, .value = std::move(value)};
     return {.id = id, .key = Key(key), .durability = durability, .action = std::move(put)};
   }
+  StoreVerb ReplicaWrite(uint64_t id, std::string_view key, size_t bytes) {
+    StoreVerb verb = Put(id, key, std::string(bytes, 'v'));
+    verb.is_replica_write = true;
+    return verb;
+  }
   static StoreVerb Read(uint64_t id, std::string_view key) {
     return {.id = id, .key = Key(key), .action = ReadVerb{}};
   }
@@ -385,8 +390,43 @@ TEST_F(TurnsTest, CountAPatchAsTheRecordThatItBecomes) {
   patch.Add({}, record);
   engine_.stalled = true;
   Execute({{.id = 2, .key = Key("a"), .action = JoinVerb{std::move(patch).Finish({})}},
-           Put(3, "b", "v")});
+           ReplicaWrite(3, "b", 1)});
   EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{3});
+}
+
+TEST_F(TurnsTest, TakeOwnWritesAndReadsWhenReplicaWritesHaveFilledTheQueueOfAStalledEngine) {
+  Open({.bytes_waiting_max = 10'000});
+  for (const char* key : {"cold", "colder", "coldest"}) StoreOnDisk(key, "v");
+  engine_.stalled = true;
+  StoreVerb first_of_batch = ReplicaWrite(4, "d", 1);
+  first_of_batch.continues_batch = true;
+  Execute({ReplicaWrite(1, "a", 50'000), ReplicaWrite(2, "b", 1), ReplicaWrite(3, "coldest", 1),
+           first_of_batch, ReplicaWrite(4, "e", 1), Put(5, "f", std::string(20'000, 'v')),
+           Put(6, "g", "v"), Put(7, "cold", "v"), Read(8, "colder")});
+  ReadAll();
+  EXPECT_EQ(Refused(Code::kBusy), (std::vector<uint64_t>{2, 3, 4}));
+  EXPECT_EQ(ValueOf(results_.back()), "v");
+  results_.clear();
+  engine_.stalled = false;
+  CommitAndSync();
+  EXPECT_EQ(std::ranges::count(results_, Stage::kDurable, &StoreResult::stage), 4);
+  EXPECT_EQ(turns_->bytes_waiting(), 0u);
+}
+
+TEST_F(TurnsTest, BoundOwnWritesBesidesTheLargestUntilTheEngineTakesThem) {
+  Open({.bytes_waiting_max = 1'000, .own_bytes_max = 10'000});
+  for (const uint64_t first : {10u, 20u}) {
+    engine_.stalled = true;
+    uint64_t id = first;
+    for (const size_t bytes : {6'000u, 50'000u, 6'000u, 1u}) {
+      Execute({Put(id, std::to_string(id), std::string(bytes, 'v'))});
+      ++id;
+    }
+    EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{first + 3});
+    engine_.stalled = false;
+    CommitAndSync();
+    results_.clear();
+  }
 }
 
 TEST_F(TurnsTest, WriteALargeTurnInPartsAndRefuseNothing) {
@@ -408,11 +448,24 @@ TEST_F(TurnsTest, WriteALargeTurnInPartsAndRefuseNothing) {
 }
 
 TEST_F(TurnsTest, HaveRoomForOthersBesideOneLargeWriteThatWaitsForItsRow) {
-  Open({.bytes_waiting_max = 10'000});
-  for (const char* key : {"a", "b", "c", "d"}) StoreOnDisk(key, "v");
-  Execute({Put(1, "a", std::string(50'000, 'v')), Put(2, "b", "v"),
-           Put(3, "c", std::string(10'000, 'v')), Put(4, "d", "v")});
-  EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{4});
+  Open({.own_bytes_max = 10'000});
+  for (int round = 0; round < 2; ++round) {
+    const auto key = [&](std::string name) { return name + std::to_string(round); };
+    for (const char* name : {"a", "b", "c", "d"}) StoreOnDisk(key(name), "v");
+    Execute({Put(1, key("a"), std::string(50'000, 'v')), Put(2, key("b"), "v"),
+             Put(3, key("c"), std::string(10'000, 'v')), Put(4, key("d"), "v")});
+    EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{4});
+    ReadAll();
+  }
+}
+
+TEST_F(TurnsTest, LetOwnWritesWaitForTheirRowsBehindReplicaWritesThatFillTheQueue) {
+  Open({.bytes_waiting_max = 10'000, .own_bytes_max = 10'000});
+  for (const char* key : {"a", "b", "c"}) StoreOnDisk(key, "v");
+  Execute({ReplicaWrite(1, "a", 50'000), ReplicaWrite(2, "b", 10'000), ReplicaWrite(3, "c", 1),
+           Put(4, "c", "v"), Put(5, "a", "v")});
+  ReadAll();
+  EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{3});
 }
 
 TEST_F(TurnsTest, RefuseScansBeyondThoseThatMayBeUnderWay) {

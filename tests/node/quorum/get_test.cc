@@ -440,5 +440,20 @@ TEST(Replica, AcknowledgesOnlyWhatIsDurable) {
   EXPECT_EQ(bench.Sent<wire::WriteReply>(Bench::Peer(2)).size(), 1u);
 }
 
+TEST(Replica, TellsTheStoreWhichWritesAnotherNodeWouldSendAgain) {
+  Bench bench;
+  bench.GrantLeases();
+  bench.HoldStore();
+  bench.Receive(Bench::Peer(2),
+                wire::WriteRequest{.op = 6,
+                                   .key = RecordKeyOf("theirs"),
+                                   .record = storage::EncodeRecord(RecordOf(1, 1, "v")),
+                                   .budget = seconds(1)});
+  bench.Submit(PutOf("ours", "v"));
+  ASSERT_EQ(bench.held().size(), 2u);
+  EXPECT_TRUE(bench.held()[0].is_replica_write);
+  EXPECT_FALSE(bench.held()[1].is_replica_write);
+}
+
 }  // namespace
 }  // namespace eddy::node
