@@ -30,7 +30,7 @@ eddy_library(eddy_node
           features/commands/chunks/summary_build.cc features/commands/chunks/voted_chunks.cc
           features/commands/commit/commit.cc features/commands/commit/elect_op.cc features/commands/commit/log_commit.cc
           features/commands/commit/quorum_commit.cc features/commands/commit/vote_commit.cc
-          features/commands/programs/long_scripts.cc features/commands/programs/paced_reads.cc
+          features/commands/programs/growth_gate.cc features/commands/programs/long_scripts.cc features/commands/programs/paced_reads.cc
           features/commands/programs/program_evaluator.cc features/commands/programs/program_queues.cc
           features/commands/programs/reply_gate.cc features/commands/programs/slot_snapshot.cc
           features/commands/reads/read_run.cc features/commands/reads/read_runs.cc

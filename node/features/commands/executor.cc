@@ -336,7 +336,7 @@ void Executor::Proceed(OpContext& context, Run& run) {
   if (run.stage == Run::Stage::kClearing) return Write(context, run);
   if (chunks_.Fetch(context, run)) return;
   if (!is_program) return RunCommands(context, run);
-  if (growth_.Pass(run.id())) RunPrograms(context, run);
+  if (growth_.Pass(context, run)) RunPrograms(context, run);
 }
 
 void Executor::Yield(OpContext& context, Run& run) {
@@ -352,24 +352,13 @@ void Executor::Yield(OpContext& context, Run& run) {
 
 void Executor::ResumeGated(OpContext& context) {
   while (const auto id = growth_.Next()) {
-    Run* const found = runs_.Find(*id);
-    if (found == nullptr) continue;
-    Run& run = *found;
-    const Coordination& asked = run.coordination();
-    const Duration waited = context.now.monotonic - asked.origin.since;
-    const Duration usual = node_.options.deadline_default;
-    const bool is_patient = std::ranges::all_of(run.requests, [](const Run::Request& request) {
-      return request.edit.coordination.origin.patient;
-    });
-    if (is_patient && waited < TimeLimit::Patience(usual)) {
-      run.MoveDeadline(context.now.monotonic + usual);
-    } else if (context.now.monotonic >
-               TimeLimit{asked.origin.since, context.DeadlineOf(asked.origin, asked.deadline)}
-                   .LatestWriteStart()) {
-      End(context, run, {.error = TooManyQueued()});
-      continue;
+    Run* const run = runs_.Find(*id);
+    if (run == nullptr) continue;
+    if (GrowthGate::AllowTimeToWrite(context, *run)) {
+      RunPrograms(context, *run);
+    } else {
+      End(context, *run, {.error = TooManyQueued()});
     }
-    RunPrograms(context, run);
   }
 }
 

@@ -90,8 +90,10 @@ class MemoryLimitTest(unittest.TestCase):
 
     def test_many_short_scripts_make_large_values(self):
         script = "return redis.call('SETRANGE', KEYS[1], 4000000, 'x')"
-        with self.nodes(1) as nodes:
-            self.assertEqual(self.assert_all_change(nodes, lambda number: ("EVAL", script, 1, number), clients=32), [4_000_001] * 32)
+        # With three nodes, most scripts are forwarded.
+        for count in (1, 3):
+            with self.subTest(nodes=count), self.nodes(count) as nodes:
+                self.assertEqual(self.assert_all_change(nodes, lambda number: ("EVAL", script, 1, number), clients=32), [4_000_001] * 32)
 
     def assert_transaction_is_refused(self, port, keys, reason):
         with self.nodes(3, BOOTSTRAP) as nodes:

@@ -12,22 +12,23 @@
 
 namespace eddy::node {
 
+class Run;
+struct OpContext;
+
 class GrowthGate {
  public:
   explicit GrowthGate(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // False: the run waits, until Next gives it.
-  [[nodiscard]] bool Pass(uint64_t run) {
-    if (bytes_ < bytes_max_) return true;
-    waiting_.push_back(run);
-    return false;
-  }
+  // False: the run waits, until Next gives it. The nodes that have forwarded its scripts are told.
+  [[nodiscard]] bool Pass(OpContext& context, const Run& run);
   [[nodiscard]] std::optional<uint64_t> Next() {
     if (waiting_.empty() || bytes_ >= bytes_max_) return std::nullopt;
     const uint64_t run = waiting_.front();
     waiting_.pop_front();
     return run;
   }
+  // For a run that Next has given. False: it has waited too long, and must be refused.
+  [[nodiscard]] static bool AllowTimeToWrite(const OpContext& context, Run& run);
 
   // The run writes so many bytes that nobody has expected.
   void Began(uint64_t run, size_t bytes) {

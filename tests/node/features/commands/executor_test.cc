@@ -701,6 +701,41 @@ TEST_F(UndeclaredKeysTest, AProgramCountsAClientThatSubscribesWhileItsGuessIsCon
   EXPECT_EQ(runs_, 2u);
 }
 
+class GrowthGateTest : public ExecutorTest {
+ protected:
+  GrowthGateTest() : ExecutorTest({.script_growth_bytes_max = 1000}) {
+    program_ = [this](const ProgramInput& input) {
+      Call(input, "todo", {"SET", std::string(5000, 'v')});
+      return ProgramOutput{.reply = "done"};
+    };
+  }
+};
+
+TEST_F(GrowthGateTest, AForwardedScriptWaitsBeyondItsDeadlineAndItsForwarderIsTold) {
+  wire::ClientRequest slow = Program();
+  slow.deadline = std::chrono::seconds(10);
+  bench_.Submit(slow);
+  AnswerReads();
+  ASSERT_EQ(runs_, 1u);
+
+  tag_ = NextTag();
+  wire::ClientRequest forwarded = Program();
+  forwarded.id = {.client = 7, .sequence = 1};
+  forwarded.deadline = std::chrono::seconds(2);
+  bench_.Receive(peers_[0], wire::ForwardRequest{.op = 9, .request = forwarded});
+  AnswerReads();
+  const auto notices = bench_.Sent<wire::ForwardReply>(peers_[0]);
+  ASSERT_EQ(notices.size(), 1u);
+  EXPECT_EQ(notices[0].queued_for, std::chrono::seconds(20));
+
+  bench_.Advance(std::chrono::milliseconds(1900));
+  EXPECT_EQ(runs_, 1u);
+  Settle();
+  const auto replies = bench_.Sent<wire::ForwardReply>(peers_[0]);
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_EQ(replies[0].reply.result, "done");
+}
+
 class SlicedRunTest : public ExecutorTest {
  protected:
   static NodeOptions WithSlices() {
