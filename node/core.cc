@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text/words.h"
 #include "node/cluster/messages.h"
+#include "node/time_limit.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/features/voted/voted.h"
@@ -517,8 +518,19 @@ void Node::Core::BeginStop() {
   background.BeginStop();
 }
 
+void Node::Core::NoteLoad(bool is_loaded) {
+  load_begins_ |= !std::exchange(is_loaded_, is_loaded) && is_loaded;
+  commands_.blocking().NoteLoad(is_loaded);
+}
+
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
+  // The requests in flight have only the default deadline, but the load delays them as much as
+  // later ones. So their clocks stop, as for a script, until they have had as much time.
+  if (std::exchange(load_begins_, false)) {
+    const Duration usual = context.options.deadline_default;
+    scripts.Note(now.monotonic, now.monotonic + TimeLimit::Patience(usual) - usual);
+  }
   removals_.Tick(context);
   health_.Tick(context);
   receipts.Tick(now.monotonic);

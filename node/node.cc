@@ -210,6 +210,8 @@ void Node::NoteStore(const StoreState& store) { core_->health().own().NoteStore(
 
 void Node::NoteCpuTime(Duration used) { core_->health().own().NoteCpuTime(used); }
 
+void Node::NoteLoad(bool is_loaded) { core_->NoteLoad(is_loaded); }
+
 bool Node::IsOverdue(NodeId member) const {
   const auto peer = core_->peers.Find(member);
   return peer && core_->health().IsOverdue(*peer);

@@ -159,6 +159,9 @@ class Node {
   // Call these two before each Tick. `used`: by this thread, since it started.
   void NoteStore(const StoreState& store);
   void NoteCpuTime(Duration used);
+  // Under heavy load, writes get more time when they are admitted (server/memory/admission.h).
+  // Blocking commands pass no admission, so the node gives them that time while this is true.
+  void NoteLoad(bool is_loaded);
   // A member's verdict on itself (node/health/node_health.h); that of a healthy one if it is not
   // reached.
   wire::Candidacy CandidacyOf(NodeId member) const;

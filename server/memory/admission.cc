@@ -280,13 +280,17 @@ Admission::Charge Admission::Began(const Request& request) {
   queue.running_bytes += charge.bytes;
   if (!IsApart(charge.line)) under_way_share_.Add(charge.bytes);
   costs_.Began(charge.cost);
-  if (request.limit.since - burst_since_ > write_time_max_ / 2) {
-    burst_since_ = request.limit.since;
+  NoteWritten(charge.cost.bytes(), request.limit.since);
+  return charge;
+}
+
+void Admission::NoteWritten(size_t bytes, MonotonicTime now) {
+  if (now - burst_since_ > write_time_max_ / 2) {
+    burst_since_ = now;
     burst_bytes_ = 0;
   }
-  burst_bytes_ += charge.cost.bytes();
-  if (burst_bytes_ >= kLoadBytesMin) NoteLoad(request.limit.since);
-  return charge;
+  burst_bytes_ += bytes;
+  if (burst_bytes_ >= kLoadBytesMin) NoteLoad(now);
 }
 
 void Admission::Ended(const Charge& charge) {

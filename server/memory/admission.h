@@ -98,6 +98,8 @@ class Admission {
   // Whether writes have lately been held, or have come so fast that compaction may stall any
   // replica. Writes without a timeout then get TimeLimit::Patience, here and once they run.
   bool IsLoaded(MonotonicTime now) const { return now < loaded_until_; }
+  // Counts towards that load. Began calls it for the writes of this node's clients.
+  void NoteWritten(size_t bytes, MonotonicTime now);
   // While this is false, large writes do not begin.
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
 

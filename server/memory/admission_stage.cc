@@ -89,9 +89,11 @@ void AdmissionStage::ParkForwardedRead(MonotonicTime now, Admission::Envelope re
   ordered_reads_.emplace(requester, OrderedRead{read.order, std::move(read.message)});
 }
 
-void AdmissionStage::EndedForwarded(const node::Requester& requester) {
+void AdmissionStage::EndedForwarded(MonotonicTime now, const node::Requester& requester) {
   EndLargeRead(requester);
-  NoteWrite(forwarded_.Ended(requester));
+  const size_t bytes = forwarded_.Ended(requester);
+  NoteWrite(bytes);
+  NoteWriteOfPeer(now, bytes);
 }
 
 void AdmissionStage::PeerDown(MonotonicTime now, NodeId peer) {

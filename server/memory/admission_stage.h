@@ -83,7 +83,7 @@ class AdmissionStage {
   // `reply_bytes` is nullopt if the request has failed.
   void Ended(MonotonicTime now, uint32_t ticket, std::optional<size_t> reply_bytes);
   // For every wire::ForwardReply that the node sends.
-  void EndedForwarded(const node::Requester& requester);
+  void EndedForwarded(MonotonicTime now, const node::Requester& requester);
   void PeerDown(MonotonicTime now, NodeId peer);
 
   // Call both regularly while requests wait, and BeginWaiting also as soon as HasNext is true.
@@ -97,6 +97,11 @@ class AdmissionStage {
   // As in Admission. AllowLarge also applies to reads.
   void HoldWrites(bool held, MonotonicTime now);
   void AllowLarge(bool allowed);
+  bool IsLoaded(MonotonicTime now) const { return clients_.IsLoaded(now); }
+  // A large write for another node's client counts as load too, because it delays this node's.
+  void NoteWriteOfPeer(MonotonicTime now, size_t bytes) {
+    if (bytes >= Admission::kLargeRecordBytes) clients_.NoteWritten(bytes, now);
+  }
   void WaitForSpace(Admission::NeedsSpace needs_space, MonotonicTime now) {
     clients_.WaitForSpace(std::move(needs_space), now);
   }

@@ -181,7 +181,7 @@ bool Shard::RunEffects() {
   for (const wire::Send& send : effects_.sends) {
     host_.Send(send);
     if (const auto* forwarded = std::get_if<wire::ForwardReply>(&send.message)) {
-      admission_.EndedForwarded({send.to, forwarded->op});
+      admission_.EndedForwarded(clock(), {send.to, forwarded->op});
     }
   }
   for (node::OversizedRead& read : effects_.oversized) {
@@ -251,6 +251,7 @@ void Shard::Tick(Now now) {
   if (tracer_.on()) tracer_.Before(node_.effects());
   node_.NoteStore(store_.StateAt(Moment()));
   node_.NoteCpuTime(CpuTimeOfThread());
+  node_.NoteLoad(admission_.IsLoaded(now.monotonic));
   node_.Tick(now);
   LookAtBegun();
   tracer_.Tick(now.monotonic);
@@ -327,6 +328,7 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
     const size_t bytes = write->record.size();
     if (bytes >= Admission::kLargeRecordBytes) governor_.NoteRecord(bytes, clock());
+    if (!write->background) admission_.NoteWriteOfPeer(clock(), bytes);
   }
   Deliver(from, std::move(message));
 }

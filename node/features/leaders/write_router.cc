@@ -83,7 +83,7 @@ Error LeaderIsChanging() {
 
 Error ParkedTooLong() {
   return {Code::kBusy,
-          "nothing done: the deadline passed while the write waited for a new key leader, a new "
+          "nothing done: the deadline passed while the request waited for a new key leader, a new "
           "home region or earlier writes; try again"};
 }
 

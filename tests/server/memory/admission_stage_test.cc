@@ -145,8 +145,27 @@ TEST_F(AdmissionStageTest, ForwardedLargeReadsKeepTheirPlacesInTheirRound) {
   EXPECT_FALSE(Forward(Put("last")));
   EXPECT_TRUE(Forward(Put("other"), 10));
   EXPECT_EQ(Advance(), (Events{"queued 1", "queued 2", "large in round 9", "queued 2"}));
-  stage_.EndedForwarded({kForwarder, 1});
+  stage_.EndedForwarded(now_, {kForwarder, 1});
   EXPECT_EQ(Advance(), (Events{"large in round 9", "last in round 9"}));
+}
+
+TEST_F(AdmissionStageTest, LargeWritesForOtherNodesGiveTheWritesOfClientsMoreTime) {
+  const auto time_of_write = [this] {
+    Submit(Put("small"));
+    return last_deadline_;
+  };
+  for (int count = 0; count < 10; ++count) stage_.NoteWriteOfPeer(now_, 500'000);
+  EXPECT_EQ(time_of_write(), Duration{});
+  stage_.NoteWriteOfPeer(now_, 4'000'000);
+  EXPECT_EQ(time_of_write(), seconds(10));
+
+  now_ += seconds(10);
+  EXPECT_EQ(time_of_write(), Duration{});
+  for (const uint64_t op : {1u, 2u}) {
+    ASSERT_TRUE(Forward(Put("large")));
+    stage_.EndedForwarded(now_, {kForwarder, op});
+  }
+  EXPECT_EQ(time_of_write(), seconds(10));
 }
 
 TEST_F(AdmissionStageTest, OnlyForwardedReadsOutwaitTheirDeadlineBehindALargeRead) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "node/time_limit.h"
 #include "ring/token.h"
 
 namespace eddy::node {
@@ -58,7 +59,10 @@ void Blocking::AskFor(OpContext& context, uint64_t ticket) {
                       .request = client.request.id,
                       .since = context.now.monotonic,
                       .waits_since = client.since};
-  node_.router.Coordinate(context.now, origin, wire::ClientRequest(client.request));
+  wire::ClientRequest request = client.request;
+  // If the deadline passed after the leader has taken an element, nobody would get that element.
+  if (is_loaded_) request.deadline = TimeLimit::Patience(node_.options.deadline_default);
+  node_.router.Coordinate(context.now, origin, std::move(request));
 }
 
 void Blocking::Take(OpContext& context, wire::ClientReply&& reply) {

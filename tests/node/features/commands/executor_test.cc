@@ -701,6 +701,50 @@ TEST_F(UndeclaredKeysTest, AProgramCountsAClientThatSubscribesWhileItsGuessIsCon
   EXPECT_EQ(runs_, 2u);
 }
 
+TEST_F(ExecutorTest, UnderLoadABlockingPopGetsItsJobFromSlowReplicas) {
+  UseMove();
+  const uint64_t ticket = 1000;
+  bench_.node().Block(bench_.now(), ticket, Program(), {});
+  Settle();
+  // The load begins while the client waits, and long before the job comes.
+  bench_.node().NoteLoad(true);
+  for (int second = 0; second < 9; ++second) bench_.Advance(std::chrono::seconds(1));
+  const size_t runs_before = runs_;
+  bench_.Submit(Command("todo", {"RPUSH", "job"}));
+  for (int round = 0; round < 10 && runs_ == runs_before; ++round) {
+    for (const NodeId peer : peers_) {
+      for (const auto& write : bench_.Sent<wire::WriteRequest>(peer)) {
+        bench_.Receive(peer, wire::WriteReply{.op = write.op});
+      }
+    }
+    bench_.Sync();
+    AnswerReads();
+  }
+  ASSERT_TRUE(bench_.HasSent<wire::WriteRequest>(peers_[0]));
+  bench_.Advance(std::chrono::milliseconds(2100));
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  Settle();
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->result, "job");
+}
+
+TEST_F(ExecutorTest, APopThatIsInFlightWhenLoadBeginsGetsFiveDeadlinesToo) {
+  Do("todo", {"RPUSH", "job"});
+  UseMove();
+  const uint64_t ticket = 1000;
+  bench_.node().Block(bench_.now(), ticket, Program(), {});
+  AnswerReads();
+  ASSERT_TRUE(bench_.HasSent<wire::WriteRequest>(peers_[0]));
+  for (int second = 1; second <= 9; ++second) {
+    bench_.node().NoteLoad(true);
+    bench_.Advance(std::chrono::seconds(1));
+  }
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  bench_.Advance(std::chrono::seconds(1));
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
+}
+
 class GrowthGateTest : public ExecutorTest {
  protected:
   GrowthGateTest() : ExecutorTest({.script_growth_bytes_max = 1000}) {
