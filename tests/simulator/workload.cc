@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/numbered_value.h"
+#include "node/time_limit.h"
 
 namespace eddy::sim {
 
@@ -288,8 +289,12 @@ bool Workload::NeedsAllOwners(const wire::ClientRequest& request) const {
 bool Workload::Overdue(const Attempt& attempt) const {
   const auto awake_since = door_->AwakeSince(attempt.node);
   if (!attempt.submitted || !awake_since) return false;
+  // A request without a timeout gets more time if heavy load begins, which only admission reports.
+  const bool may_be_extended = plan_.admission && attempt.request.deadline == Duration{};
+  const Duration allowed =
+      may_be_extended ? node::TimeLimit::Patience(attempt.deadline) : attempt.deadline;
   // By the slowest clock.
-  const Duration deadline = attempt.deadline * 1'000'000 / (1'000'000 - plan_.drift_ppm_max);
+  const Duration deadline = allowed * 1'000'000 / (1'000'000 - plan_.drift_ppm_max);
   return world_->now > std::max(attempt.submitted_at + deadline, *awake_since) + kAnswerSlack;
 }
 
