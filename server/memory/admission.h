@@ -22,10 +22,10 @@
 // thousands of retries.
 //
 // RocksDB can also stop writes altogether for seconds, on any replica and without warning. Writes
-// therefore get more time under heavy load. When the store's queue fills, it refuses only replica
-// writes (storage/turns.h), because their coordinators ask again, whereas a write that has been
-// admitted here would fail. For the same reason a full queue to a peer drops replica writes, which become hints,
-// but no forwarded request.
+// therefore get more time under heavy load. A full store refuses replica writes (storage/turns.h),
+// because their coordinators ask again, whereas a write that was admitted here would fail. For the
+// same reason a full queue to a peer drops replica writes, which become hints, but no forwarded
+// request.
 #pragma once
 
 #include <array>
