@@ -160,7 +160,9 @@ class Node {
   void NoteStore(const StoreState& store);
   void NoteCpuTime(Duration used);
   // Under heavy load, writes get more time when they are admitted (server/memory/admission.h).
-  // Blocking commands pass no admission, so the node gives them that time while this is true.
+  // Blocking commands pass no admission, so the node gives them that time while this is true. When
+  // it becomes true, the next Tick also stops the clocks of all requests without a timeout for four
+  // default deadlines.
   void NoteLoad(bool is_loaded);
   // A member's verdict on itself (node/health/node_health.h); that of a healthy one if it is not
   // reached.

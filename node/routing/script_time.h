@@ -1,5 +1,6 @@
 // When this node or another member was busy with a script. As on a Redis server, requests wait for
-// a script, so that time does not count towards their deadlines. A plain value.
+// a script, so that time does not count towards their deadlines. The start of heavy load is noted
+// here too (Node::NoteLoad). A plain value.
 #pragma once
 
 #include <algorithm>
