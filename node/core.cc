@@ -518,19 +518,18 @@ void Node::Core::BeginStop() {
   background.BeginStop();
 }
 
-void Node::Core::NoteLoad(bool is_loaded) {
-  load_begins_ |= !std::exchange(is_loaded_, is_loaded) && is_loaded;
+void Node::Core::NoteLoad(Now now, bool is_loaded) {
+  // The requests in flight have only the default deadline, but the load delays them as much as
+  // later ones. So their clocks stop until they have had as much time.
+  if (is_loaded && !commands_.blocking().is_loaded()) {
+    const Duration usual = options_.deadline_default;
+    excused.Note(now.monotonic, now.monotonic + TimeLimit::Patience(usual) - usual);
+  }
   commands_.blocking().NoteLoad(is_loaded);
 }
 
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
-  // The requests in flight have only the default deadline, but the load delays them as much as
-  // later ones. So their clocks stop, as for a script, until they have had as much time.
-  if (std::exchange(load_begins_, false)) {
-    const Duration usual = context.options.deadline_default;
-    scripts.Note(now.monotonic, now.monotonic + TimeLimit::Patience(usual) - usual);
-  }
   removals_.Tick(context);
   health_.Tick(context);
   receipts.Tick(now.monotonic);

@@ -71,8 +71,7 @@ class Node::Core final : public Router {
   void PeerUp(Now now, PeerIndex peer);
   void PeerDown(Now now, PeerIndex peer, bool closed);
   void Tick(Now now);
-  // As in Node. The next Tick acts on it.
-  void NoteLoad(bool is_loaded);
+  void NoteLoad(Now now, bool is_loaded);
   void BeginStop();
   // Continues the commands and writes that the last event has unblocked.
   void Resume(OpContext& context);
@@ -92,7 +91,7 @@ class Node::Core final : public Router {
   Staleness staleness;
   ActorLease lease;
   WriteRouter router{&peers, lease.lease().boot};
-  ScriptTime scripts;
+  ExcusedTime excused;
   Receipts receipts;
   Drafts drafts;
   Outbox outbox;
@@ -120,7 +119,7 @@ class Node::Core final : public Router {
                      outbox,
                      operations_.recent(),
                      parked_,
-                     scripts,
+                     excused,
                      view_.common_format,
                      topology.ring_epoch()};
   }
@@ -280,8 +279,6 @@ class Node::Core final : public Router {
   TombstoneWitness tombstones_{services_, &leases_, &removals_, &background, &commands_, &regions_};
   RequestRouter requests_{
       services_, {readiness_, writes_, resender_, leases_, commands_, regions_, background}};
-  bool is_loaded_ = false;
-  bool load_begins_ = false;  // since the last tick
 };
 
 }  // namespace eddy::node

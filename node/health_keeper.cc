@@ -54,7 +54,9 @@ void HealthKeeper::Receive(OpContext& context, PeerIndex from, const wire::Failu
 void HealthKeeper::Tick(OpContext& context) {
   TickHangs(context);
   TickHealth(context);
-  ticked_at_ = context.now.monotonic;
+  const MonotonicTime now = context.now.monotonic;
+  if (leadership_.AwaitsDisks(now, node_.topology.others())) context.excused.Note(ticked_at_, now);
+  ticked_at_ = now;
 }
 
 void HealthKeeper::ReadBy(uint64_t layout) {

@@ -125,7 +125,7 @@ void Node::PeerBusy(Now now, NodeId peer) {
 }
 
 void Node::NoteScriptTime(Now now, MonotonicTime since) {
-  core_->scripts.Note(since, now.monotonic);
+  core_->excused.Note(since, now.monotonic);
 }
 
 void Node::NoRoom(bool refused, bool caches_too) {
@@ -210,7 +210,7 @@ void Node::NoteStore(const StoreState& store) { core_->health().own().NoteStore(
 
 void Node::NoteCpuTime(Duration used) { core_->health().own().NoteCpuTime(used); }
 
-void Node::NoteLoad(bool is_loaded) { core_->NoteLoad(is_loaded); }
+void Node::NoteLoad(Now now, bool is_loaded) { core_->NoteLoad(now, is_loaded); }
 
 bool Node::IsOverdue(NodeId member) const {
   const auto peer = core_->peers.Find(member);

@@ -109,7 +109,7 @@ class Node {
   // The peer's process runs, although its event loop has been busy for long.
   void PeerBusy(Now now, NodeId peer);
   // A script has kept this node or a peer busy until now
-  // (node/routing/script_time.h). Unlike all other functions, this one may be
+  // (node/routing/excused_time.h). Unlike all other functions, this one may be
   // called from within the program runner.
   void NoteScriptTime(Now now, MonotonicTime since);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
@@ -161,9 +161,8 @@ class Node {
   void NoteCpuTime(Duration used);
   // Under heavy load, writes get more time when they are admitted (server/memory/admission.h).
   // Blocking commands pass no admission, so the node gives them that time while this is true. When
-  // it becomes true, the next Tick also stops the clocks of all requests without a timeout for four
-  // default deadlines.
-  void NoteLoad(bool is_loaded);
+  // it becomes true, the clocks of all requests without a timeout stop for four default deadlines.
+  void NoteLoad(Now now, bool is_loaded);
   // A member's verdict on itself (node/health/node_health.h); that of a healthy one if it is not
   // reached.
   wire::Candidacy CandidacyOf(NodeId member) const;

@@ -90,6 +90,12 @@ void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&
   AnswerError(context, origin, *std::move(reply.error), reply.needed, reply.answered);
 }
 
+void ReportQueued(OpContext& context, const Origin& origin, Duration reply_within) {
+  if (const ToForwarder* const from = origin.forwarder()) {
+    context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = reply_within});
+  }
+}
+
 void HandBackRead(OpContext& context, const Coordination& coordination, wire::GetAction action,
                   size_t bytes) {
   const Origin& origin = coordination.origin;

@@ -23,8 +23,8 @@
 #include "node/origin.h"
 #include "node/quorum/hedge_budget.h"
 #include "node/routing/bucket.h"
+#include "node/routing/excused_time.h"
 #include "node/routing/placement.h"
-#include "node/routing/script_time.h"
 #include "node/routing/staleness.h"
 #include "storage/records/key.h"
 #include "wire/releases.h"
@@ -119,7 +119,7 @@ struct OpContext {
   Outbox& outbox;
   RecentRequests& recent;
   ParkedRequests& parked;
-  ScriptTime& scripts;
+  ExcusedTime& excused;
   uint32_t common_format = 0;  // as in cluster::View
   ring::Epoch ring_epoch = 0;  // as in Topology
   // Whose answer this call is about, and when that one was asked.
@@ -176,9 +176,9 @@ struct OpContext {
   Duration Left(MonotonicTime deadline) const {
     return std::max(Extended(deadline) - now.monotonic, Duration{});
   }
-  // The time of scripts does not count towards a deadline, unless the client has set it.
+  // Excused time does not count towards a deadline, unless the client has set it.
   MonotonicTime Extended(MonotonicTime deadline) const {
-    return scripts.Extend(deadline, options.deadline_default);
+    return excused.Extend(deadline, options.deadline_default);
   }
   MonotonicTime DeadlineOf(const Origin& origin, MonotonicTime deadline) const {
     return origin.Is<ToClient>() && !origin.patient ? deadline : Extended(deadline);
@@ -198,6 +198,8 @@ void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t 
                  uint8_t answered);
 // Either of the two.
 void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
+// If another node has forwarded the request, tells it to wait that long for the answer.
+void ReportQueued(OpContext& context, const Origin& origin, Duration reply_within);
 
 // What the error of an unknown outcome proposes. A protocol without request ids shows other advice.
 inline constexpr std::string_view kReadOrRetry = "read it, or retry with the same request id";

@@ -64,7 +64,7 @@ struct NodeTimes {
   Duration ready_for{};
   Duration sync{};
   Duration round_trip{};                  // to the nearer half of its region
-  bool sync_lags = false;                 // a sync is taking unusually long, or just has
+  bool sync_lags = false;                 // a sync or a stall delays writes, or just has
   std::optional<StallTimes> stalls = {};  // since version 0.5
 
   friend bool operator==(const NodeTimes&, const NodeTimes&) = default;

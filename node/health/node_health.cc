@@ -70,7 +70,9 @@ void NodeHealth::Tick(MonotonicTime now, Duration late_by, std::span<const Peer>
 }
 
 void NodeHealth::JudgeStore(MonotonicTime now, std::span<const Peer> peers) {
-  if (store_.syncing_for >= kSyncLagsAfter) sync_lags_until_ = now + kSyncHangsAfter;
+  if (store_.is_stalled || store_.syncing_for >= kSyncLagsAfter) {
+    sync_lags_until_ = now + kSyncHangsAfter;
+  }
   times_.sync_lags = now < sync_lags_until_;
   const auto lagging = static_cast<size_t>(
       std::ranges::count_if(peers, [](const Peer& peer) { return peer.times.sync_lags; }));

@@ -134,7 +134,7 @@ class PutOp {
     return batch_ ? batch_->bytes() : record_.size();
   }
   // The next tick hands those replicas over to hints, and ends the operation.
-  void StopLingering(MonotonicTime now) { coordination_.deadline = ScriptTime::SurelyPast(now); }
+  void StopLingering(MonotonicTime now) { coordination_.deadline = ExcusedTime::SurelyPast(now); }
 
   Outcome outcome() const { return outcome_; }
   // Whether the executor's run that has begun it still waits for the outcome.

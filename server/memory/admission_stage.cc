@@ -89,7 +89,11 @@ void AdmissionStage::ParkForwardedRead(MonotonicTime now, Admission::Envelope re
   ordered_reads_.emplace(requester, OrderedRead{read.order, std::move(read.message)});
 }
 
-void AdmissionStage::EndedForwarded(MonotonicTime now, const node::Requester& requester) {
+void AdmissionStage::NoteReply(MonotonicTime now, NodeId forwarder,
+                               const wire::ForwardReply& reply) {
+  // A request that only asks for more time still holds its memory.
+  if (reply.queued_for > Duration{}) return;
+  const node::Requester requester{forwarder, reply.op};
   EndLargeRead(requester);
   const size_t bytes = forwarded_.Ended(requester);
   NoteWrite(bytes);

@@ -83,7 +83,7 @@ class AdmissionStage {
   // `reply_bytes` is nullopt if the request has failed.
   void Ended(MonotonicTime now, uint32_t ticket, std::optional<size_t> reply_bytes);
   // For every wire::ForwardReply that the node sends.
-  void EndedForwarded(MonotonicTime now, const node::Requester& requester);
+  void NoteReply(MonotonicTime now, NodeId forwarder, const wire::ForwardReply& reply);
   void PeerDown(MonotonicTime now, NodeId peer);
 
   // Call both regularly while requests wait, and BeginWaiting also as soon as HasNext is true.

@@ -181,7 +181,7 @@ bool Shard::RunEffects() {
   for (const wire::Send& send : effects_.sends) {
     host_.Send(send);
     if (const auto* forwarded = std::get_if<wire::ForwardReply>(&send.message)) {
-      admission_.EndedForwarded(clock(), {send.to, forwarded->op});
+      admission_.NoteReply(clock(), send.to, *forwarded);
     }
   }
   for (node::OversizedRead& read : effects_.oversized) {
@@ -251,7 +251,7 @@ void Shard::Tick(Now now) {
   if (tracer_.on()) tracer_.Before(node_.effects());
   node_.NoteStore(store_.StateAt(Moment()));
   node_.NoteCpuTime(CpuTimeOfThread());
-  node_.NoteLoad(admission_.IsLoaded(now.monotonic));
+  node_.NoteLoad(now, admission_.IsLoaded(now.monotonic));
   node_.Tick(now);
   LookAtBegun();
   tracer_.Tick(now.monotonic);

@@ -68,7 +68,9 @@ bool StoreRunner::IsCompacting() const {
 
 node::StoreState StoreRunner::StateAt(MonotonicTime now) const {
   const auto since = syncer_ != nullptr ? sync_since() : std::nullopt;
-  return {.has_error = turns_.failure().has_value() || engine_->Health().refuses_writes.has_value(),
+  const storage::EngineHealth health = engine_->Health();
+  return {.has_error = turns_.failure().has_value() || health.refuses_writes.has_value(),
+          .is_stalled = health.stalled,
           .syncing_for = since && *since < now ? now - *since : Duration{},
           .syncs = turns_.counters().syncs,
           .last_sync = last_sync_};

@@ -490,6 +490,10 @@ std::optional<VirtualTime> Cluster::AwakeSince(NodeIndex node) const {
   return target.paused_until();
 }
 
+VirtualTime Cluster::AwaitsDisksUntil(NodeIndex node) const {
+  return nodes_[node.value]->awaits_disks_until();
+}
+
 // --- Processes
 
 void Cluster::Start(NodeIndex node) {

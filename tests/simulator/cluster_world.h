@@ -64,6 +64,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   bool Submit(NodeIndex node, uint64_t ticket, wire::ClientRequest request) override;
   uint64_t LifeOf(NodeIndex node) const override { return nodes_[node.value]->life(); }
   std::optional<VirtualTime> AwakeSince(NodeIndex node) const override;
+  VirtualTime AwaitsDisksUntil(NodeIndex node) const override;
 
   // FaultTarget.
   Network& network() override { return *network_; }

@@ -290,12 +290,17 @@ bool Workload::Overdue(const Attempt& attempt) const {
   const auto awake_since = door_->AwakeSince(attempt.node);
   if (!attempt.submitted || !awake_since) return false;
   // A request without a timeout gets more time if heavy load begins, which only admission reports.
-  const bool may_be_extended = plan_.admission && attempt.request.deadline == Duration{};
+  const bool has_timeout = attempt.request.deadline != Duration{};
+  const bool may_be_extended = plan_.admission && !has_timeout;
   const Duration allowed =
       may_be_extended ? node::TimeLimit::Patience(attempt.deadline) : attempt.deadline;
   // By the slowest clock.
   const Duration deadline = allowed * 1'000'000 / (1'000'000 - plan_.drift_ppm_max);
-  return world_->now > std::max(attempt.submitted_at + deadline, *awake_since) + kAnswerSlack;
+  // Nor does its time run while a disk lags.
+  const VirtualTime since =
+      has_timeout ? attempt.submitted_at
+                  : std::max(attempt.submitted_at, door_->AwaitsDisksUntil(attempt.node));
+  return world_->now > std::max(since + deadline, *awake_since) + kAnswerSlack;
 }
 
 void Workload::OutOfPatience(uint64_t ticket) {

@@ -27,6 +27,8 @@ class Door {
   virtual uint64_t LifeOf(NodeIndex node) const = 0;
   // Since when the process has not stood still; nullopt: it stands still now.
   virtual std::optional<VirtualTime> AwakeSince(NodeIndex node) const = 0;
+  // As in SimNode.
+  virtual VirtualTime AwaitsDisksUntil(NodeIndex node) const = 0;
 };
 
 class Workload {

@@ -66,10 +66,7 @@ void SlicedRuns::ExtendDeadlines(OpContext& context, Run& run) {
     const bool is_due =
         asked.origin.patient && asked.deadline <= now + usual && !context.IsLate(asked);
     if (is_due) asked.deadline = now + 2 * usual;
-    const ToForwarder* const from = asked.origin.forwarder();
-    if (from != nullptr && (is_due || is_run_due)) {
-      context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * usual});
-    }
+    if (is_due || is_run_due) ReportQueued(context, asked.origin, 2 * usual);
   }
 }
 

@@ -44,7 +44,7 @@ void HangDetector::Await(OpContext& context, PeerIndex peer) {
 void HangDetector::NoteBusy(OpContext& context, PeerIndex member) {
   const MonotonicTime now = context.now.monotonic;
   busy_until_[member] = now + kBusyFor;
-  context.scripts.Note(now, now + kBusyFor);
+  context.excused.Note(now, now + kBusyFor);
 }
 
 void HangDetector::AnnounceBusy(OpContext& context, std::span<const PeerIndex> members) {

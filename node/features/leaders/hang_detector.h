@@ -28,7 +28,7 @@ class HangDetector {
  public:
   static constexpr Duration kHungAfter = std::chrono::milliseconds(1100);
   // For so long after a member has said that it is busy, its silence does not count, and requests
-  // wait for it (node/routing/script_time.h).
+  // wait for it (node/routing/excused_time.h).
   static constexpr Duration kBusyFor = std::chrono::seconds(10);
 
   // Any sign of life.

@@ -124,6 +124,23 @@ std::optional<NodeHealth::Peer> Leadership::TimesOf(PeerIndex member) const {
   return NodeHealth::Peer{.times = state.heard->times, .round_trip = state.round_trip};
 }
 
+bool Leadership::AwaitsDisks(MonotonicTime now, std::span<const PeerIndex> members) const {
+  // Notices can queue behind large values, so one that is somewhat late still counts.
+  constexpr Duration kNoticeLasts = 3 * kRefreshPeriod;
+  size_t penalised = 0;
+  const auto delays_writes = [&](PeerIndex member) {
+    const wire::MemberReport* const report = ReportOf(member);
+    if (report == nullptr || report->candidacy.store_failed) return false;
+    return report->candidacy.penalty < wire::Penalty::kSlow || ++penalised > 1;
+  };
+  if (times_.sync_lags && delays_writes(kSelf)) return true;
+  return std::ranges::any_of(members, [&](PeerIndex member) {
+    const PeerState& state = StateOf(member);
+    return state.heard && state.heard->times.sync_lags && now < state.heard_at + kNoticeLasts &&
+           delays_writes(member);
+  });
+}
+
 std::optional<PeerIndex> Leadership::CandidateOf(const Placement& placement,
                                                  PlaceMask passed_over) const {
   PlaceMask linked = 0;

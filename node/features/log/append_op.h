@@ -57,7 +57,7 @@ class AppendOp {
   uint64_t epoch() const { return terms_.epoch; }
   // As in PutOp.
   size_t lingering_bytes() const { return has_reported_ ? bytes_ : 0; }
-  void StopLingering(MonotonicTime now) { terms_.deadline = ScriptTime::SurelyPast(now); }
+  void StopLingering(MonotonicTime now) { terms_.deadline = ExcusedTime::SurelyPast(now); }
 
  private:
   // The shortest form of the rows that a replica is expected to understand.

@@ -53,9 +53,7 @@ void ExtendDeadlinesOfReplies(OpContext& context, LogEntry* entry) {
   for (LogReply& reply : entry->replies) {
     if (!reply.origin.patient || reply.deadline > context.now.monotonic + wait) continue;
     reply.deadline = context.now.monotonic + 2 * wait;
-    if (const ToForwarder* const from = reply.origin.forwarder()) {
-      context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * wait});
-    }
+    ReportQueued(context, reply.origin, 2 * wait);
   }
 }
 

@@ -2,7 +2,6 @@
 
 import json
 import os
-import pathlib
 import shutil
 import subprocess
 import unittest
@@ -10,19 +9,11 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
+from hanging_syncs import prepare_hanging_syncs
 from harness import OK, UNHEALTHY, RespError, wait_until
 from local_cluster import ClusterError
 
 PRE_STOP = os.path.join(os.environ["EDDY_ROOT"], "docker", "helm", "eddy", "pre-stop.sh")
-# Preloaded into eddyd, whose syncs then hang while the file SWITCH exists.
-HANGING_SYNCS = b"""
-#include <sys/syscall.h>
-#include <unistd.h>
-int fdatasync(int file) {
-  while (access(SWITCH, F_OK) == 0) usleep(10000);  // poll
-  return syscall(SYS_fdatasync, file);
-}
-"""
 
 
 def said(node, *words):
@@ -38,14 +29,6 @@ def public_json(node, path):
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(f"http://{node.address}:{harness.HTTP}/admin/v1/{path}", timeout=60) as reply:
         return json.load(reply)
-
-
-def prepare_hanging_syncs(cluster, node):
-    """Returns the switch. Requires a node that has not started."""
-    switch, library = pathlib.Path(cluster.folder, "hang"), os.path.join(cluster.folder, "hang.so")
-    subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', "-o", library, "-xc", "-"], input=HANGING_SYNCS, check=True)
-    node.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
-    return switch
 
 
 class StatusTest(unittest.TestCase):

@@ -77,7 +77,7 @@ class HandoverTest : public ::testing::Test {
             .outbox = outbox_,
             .recent = recent_,
             .parked = parked_,
-            .scripts = scripts_};
+            .excused = excused_};
   }
 
   // Hands over a partition of two rows, which their replicas hold. The store removes so many and
@@ -127,7 +127,7 @@ class HandoverTest : public ::testing::Test {
   Outbox outbox_{1, {}};
   RecentRequests recent_{0};
   ParkedRequests parked_;
-  ScriptTime scripts_;
+  ExcusedTime excused_;
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;

@@ -145,8 +145,16 @@ TEST_F(AdmissionStageTest, ForwardedLargeReadsKeepTheirPlacesInTheirRound) {
   EXPECT_FALSE(Forward(Put("last")));
   EXPECT_TRUE(Forward(Put("other"), 10));
   EXPECT_EQ(Advance(), (Events{"queued 1", "queued 2", "large in round 9", "queued 2"}));
-  stage_.EndedForwarded(now_, {kForwarder, 1});
+  stage_.NoteReply(now_, kForwarder, {.op = 1});
   EXPECT_EQ(Advance(), (Events{"large in round 9", "last in round 9"}));
+}
+
+TEST_F(AdmissionStageTest, AForwardedWriteThatAsksForMoreTimeKeepsItsCharge) {
+  ASSERT_TRUE(Forward(Put("large")));
+  stage_.NoteReply(now_, kForwarder, {.op = 1, .queued_for = seconds(20)});
+  EXPECT_GT(stage_.forwarded_bytes(), 2'000'000u);
+  stage_.NoteReply(now_, kForwarder, {.op = 1});
+  EXPECT_EQ(stage_.forwarded_bytes(), 0u);
 }
 
 TEST_F(AdmissionStageTest, LargeWritesForOtherNodesGiveTheWritesOfClientsMoreTime) {
@@ -163,7 +171,7 @@ TEST_F(AdmissionStageTest, LargeWritesForOtherNodesGiveTheWritesOfClientsMoreTim
   EXPECT_EQ(time_of_write(), Duration{});
   for (const uint64_t op : {1u, 2u}) {
     ASSERT_TRUE(Forward(Put("large")));
-    stage_.EndedForwarded(now_, {kForwarder, op});
+    stage_.NoteReply(now_, kForwarder, {.op = op});
   }
   EXPECT_EQ(time_of_write(), seconds(10));
 }

@@ -25,6 +25,8 @@ void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
     // Both the echoes of notices and the pings that measure stalls would reveal it.
     notice->echo = {};
     notice->times.stalls.reset();
+  } else if (bug == PlantedBug::kDiskLagUntold) {
+    notice->times.sync_lags = false;
   } else if (bug == PlantedBug::kStallsUnmeasured) {
     notice->times.stalls.reset();
   } else if (bug == PlantedBug::kLoopStallsUntold) {

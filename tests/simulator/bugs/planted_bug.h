@@ -158,6 +158,7 @@ enum class PlantedBug : uint16_t {
   kReturnsAtOnce,         // a start into a running cluster brings no penalty
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
+  kDiskLagUntold,         // a node does not hear that the disk of another one lags
   // Of partitions that move (tests/simulator/bugs/move_bugs.h).
   kNoFence,              // replicas serve requests of any epoch
   kFenceInMemory,        // a restart forgets which epochs are refused
@@ -485,6 +486,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "returns-at-once",
                         "beacon-vouches-for-disk",
                         "leave-awaited",
+                        "disk-lag-untold",
                         "no-fence",
                         "fence-in-memory",
                         "copy-before-fence",
@@ -726,7 +728,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
     PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated,
     PlantedBug::kSetsNeedLeader,       PlantedBug::kSweepEndsEarly,
-    PlantedBug::kDeleteIgnoresContext};
+    PlantedBug::kDeleteIgnoresContext, PlantedBug::kDiskLagUntold};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

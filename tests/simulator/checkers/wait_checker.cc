@@ -28,9 +28,9 @@ WaitChecker::Allowance WaitChecker::ToRun(MonotonicTime now, const node::TimeLim
   const Duration resending = 2 * deadline_;
   if (!limit.patient)
     return {"a request with a timeout took", limit.since, limit.length() + resending};
-  if (is_write) return {"a write ran", now, 5 * deadline_ + resending};
+  if (is_write) return {"a write ran", now, 5 * deadline_ + resending, true};
   // Within its own five deadlines it may reach another node, which lets it wait and run as long.
-  return {"a read ran", now, 15 * deadline_};
+  return {"a read ran", now, 15 * deadline_, true};
 }
 
 void WaitChecker::NoteAwake(MonotonicTime now) {
@@ -42,7 +42,9 @@ void WaitChecker::Check(MonotonicTime now, const Allowance& allowed) {
   constexpr Duration kTicksLate = 10 * node::kIdleTickPeriod;
   constexpr std::chrono::milliseconds kShownUnit(1);
   NoteAwake(now);
-  if (now <= std::max(allowed.since + allowed.length, awake_since_) + kTicksLate) return;
+  const MonotonicTime since =
+      allowed.awaits_disks ? std::max(allowed.since, disks_lag_until_) : allowed.since;
+  if (now <= std::max(since + allowed.length, awake_since_) + kTicksLate) return;
   fail_(fmt::format("{}: {} {} ms, but the limit is {} ms",
                     kRuleNames[static_cast<size_t>(Rule::kTimeLimits)], allowed.what,
                     (now - allowed.since) / kShownUnit, allowed.length / kShownUnit));

@@ -53,7 +53,7 @@ void SimAdmission::Receive(NodeId from, wire::ForwardRequest&& message) {
 void SimAdmission::Exchange(node::Effects* effects) {
   for (const wire::Send& send : effects->sends) {
     if (const auto* reply = std::get_if<wire::ForwardReply>(&send.message)) {
-      stage_.EndedForwarded(clock(), {send.to, reply->op});
+      stage_.NoteReply(clock(), send.to, *reply);
     }
   }
   for (node::OversizedRead& read : std::exchange(effects->oversized, {})) {
@@ -89,7 +89,7 @@ void SimAdmission::Tick() {
   const Span& stall = setting_.plan->admission->stall;
   stage_.HoldWrites(drawn == 0 || (uptime >= stall.least && uptime < stall.most), now);
   stage_.AllowLarge(drawn != 1);
-  node_.NoteLoad(stage_.IsLoaded(now));
+  node_.NoteLoad(setting_.now(), stage_.IsLoaded(now));
   checker_.NoteAwake(now);
   if (setting_.bug != PlantedBug::kWaitsExpireLate || period % 100 == 0) stage_.RefuseExpired(now);
   stage_.BeginWaiting(now);

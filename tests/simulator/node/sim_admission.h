@@ -42,6 +42,7 @@ class SimAdmission final : server::AdmissionStage::Host {
   // Begins and refuses requests. False: there was nothing to do, and there are no new effects.
   bool Serve();
   void Tick();
+  void NoteDiskLag() { checker_.NoteDiskLag(clock()); }
 
   bool idle() const { return stage_.waiting() == 0 && tickets_.empty() && refused_.empty(); }
   std::vector<wire::Counter> Counters() const;

@@ -12,6 +12,7 @@
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
 #include "tests/simulator/checkers/copy_checker.h"
+#include "tests/simulator/checkers/wait_checker.h"
 #include "tests/simulator/operator/sim_admin.h"
 #include "tests/simulator/redis/sim_server.h"
 #include "tests/simulator/replica_changes.h"
@@ -493,6 +494,10 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
   arrival_checker_.NoteReceived(ProcessNow().monotonic, message);
+  if (const auto* const heard = std::get_if<wire::LeaderNotice>(&message);
+      heard != nullptr && heard->times.sync_lags) {
+    NoteDiskLag();
+  }
   if (cluster::IsOfCluster(message)) {
     if (!cluster::IsGossip(message) && node_->Distrusts(from)) return;
     cluster_->Receive(MachineNow(), from, std::move(message));
@@ -509,6 +514,11 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
     node_->Receive(ProcessNow(), from, std::move(message));
   }
   Perform();
+}
+
+void SimNode::NoteDiskLag() {
+  awaits_disks_until_ = world_->now + WaitChecker::kDiskLagLasts;
+  if (server_->admission()) server_->admission()->NoteDiskLag();
 }
 
 void SimNode::ReceiveDatagram(const gossip::Address& from, std::string_view bytes) {
@@ -565,6 +575,9 @@ void SimNode::OnEvent(const Event& event) {
       }
       cluster_->Tick(MachineNow());
       node_->HoldParcels(disk_slow_);
+      if (syncing_ && MachineNow().monotonic - sync_began_at_ >= WaitChecker::kSyncLagsAfter) {
+        NoteDiskLag();
+      }
       node_->NoteStore(
           {.has_error = turns_->failure().has_value(),
            .syncing_for = syncing_ ? MachineNow().monotonic - sync_began_at_ : Duration{},

@@ -141,6 +141,8 @@ class SimNode {
   void HoldViews(bool holds);
   void FailSyncs(bool fail) { syncs_fail_ = fail; }
   void HangSyncs(bool hang) { syncs_hang_ = hang; }
+  // The process may have stopped the clocks of its requests until then, because a disk lagged.
+  VirtualTime awaits_disks_until() const { return awaits_disks_until_; }
   void FailTableRequests(bool fail) { table_requests_fail_ = fail; }  // as TableFaults does
   void FillDisk(bool full);
   // As eddyd does while its disk is full.
@@ -347,6 +349,7 @@ class SimNode {
   void ReadDone(uint64_t number);
   void ScheduleCommit();
   void StoreCommit();
+  void NoteDiskLag();
   void BeginSync();
   void SyncDone();
   void StopCheck();
@@ -391,6 +394,7 @@ class SimNode {
   std::optional<std::vector<std::string>> kept_while_behind_;  // keys of its values
   Clock clock_;
   std::chrono::milliseconds skew_{};  // of its wall clock besides
+  VirtualTime awaits_disks_until_;
   bool disk_slow_ = false;
   bool holds_views_ = false;
   bool syncs_fail_ = false;

@@ -20,6 +20,7 @@
 //           | "wipe" NODE ["as-stranger"] | "start" NODE.. | "pause" NODE "for" TIME
 //           | "clock" NODE ("+"TIME | "-"TIME | "right") | "leap" TIME
 //           | "slow-disk" NODE.. | "quick-disk" NODE..
+//           | "hold-syncs" NODE.. | "release-syncs" NODE..
 //           | "hold-views" NODE.. | "release-views" NODE..    it goes on by the layouts that it has
 //           | "slow-network" NODE.. | "quick-network" NODE..
 //           | "full-disk" NODE.. | "free-disk" NODE.. | "rot" KEY "at" NODE
@@ -193,6 +194,8 @@ struct MachineStep {
     kQuickNetwork,
     kSlowDisk,
     kQuickDisk,
+    kHoldSyncs,
+    kReleaseSyncs,
     kHoldViews,
     kReleaseViews,
     kFullDisk,

@@ -494,6 +494,10 @@ void ScenarioRun::Do(const MachineStep& step) {
       case What::kQuickDisk:
         node.SlowDisk(step.what == What::kSlowDisk);
         break;
+      case What::kHoldSyncs:
+      case What::kReleaseSyncs:
+        node.HangSyncs(step.what == What::kHoldSyncs);
+        break;
       case What::kHoldViews:
       case What::kReleaseViews:
         node.HoldViews(step.what == What::kHoldViews);

@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::array<std::pair<std::string_view, MachineStep::What>, 13> kMachineVerbs = {{
+constexpr std::array<std::pair<std::string_view, MachineStep::What>, 15> kMachineVerbs = {{
     {"kill", MachineStep::What::kKill},
     {"power-loss", MachineStep::What::kLosePower},
     {"stop", MachineStep::What::kStop},
@@ -24,6 +24,8 @@ constexpr std::array<std::pair<std::string_view, MachineStep::What>, 13> kMachin
     {"quick-network", MachineStep::What::kQuickNetwork},
     {"slow-disk", MachineStep::What::kSlowDisk},
     {"quick-disk", MachineStep::What::kQuickDisk},
+    {"hold-syncs", MachineStep::What::kHoldSyncs},
+    {"release-syncs", MachineStep::What::kReleaseSyncs},
     {"hold-views", MachineStep::What::kHoldViews},
     {"release-views", MachineStep::What::kReleaseViews},
     {"full-disk", MachineStep::What::kFullDisk},

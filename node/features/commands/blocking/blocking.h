@@ -40,6 +40,7 @@ class Blocking {
   const BlockedClients& clients() const { return clients_; }
   // See Node::NoteLoad.
   void NoteLoad(bool is_loaded) { is_loaded_ = is_loaded; }
+  bool is_loaded() const { return is_loaded_; }
 
   // --- On the leader.
 

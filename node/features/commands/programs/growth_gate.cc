@@ -11,14 +11,14 @@ namespace eddy::node {
 
 namespace {
 
-// Null for a blocked client, whose forwarder keeps its own time.
-const ToForwarder* WaitingForwarderOf(const Run::Request& request) {
-  return request.may_wait() ? nullptr : request.edit.coordination.origin.forwarder();
+// False for a blocked client, whose forwarder keeps its own time.
+bool IsAwaitedElsewhere(const Run::Request& request) {
+  return !request.may_wait() && request.edit.coordination.origin.Is<ToForwarder>();
 }
 
 // A Redis client cannot give a script a timeout, so a forwarded one has only the default deadline.
 bool MayWaitLonger(const Run::Request& request) {
-  return request.edit.coordination.origin.patient || WaitingForwarderOf(request) != nullptr;
+  return request.edit.coordination.origin.patient || IsAwaitedElsewhere(request);
 }
 
 }  // namespace
@@ -29,8 +29,8 @@ bool GrowthGate::Pass(OpContext& context, const Run& run) {
   // Once for the wait, and once for the write.
   const Duration longest = 2 * TimeLimit::Patience(context.options.deadline_default);
   for (const Run::Request& request : run.requests) {
-    if (const ToForwarder* const from = WaitingForwarderOf(request)) {
-      context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = longest});
+    if (IsAwaitedElsewhere(request)) {
+      ReportQueued(context, request.edit.coordination.origin, longest);
     }
   }
   return false;

@@ -20,9 +20,7 @@ constexpr Duration kLongScriptPause = std::chrono::milliseconds(30);
 void AllowTimeForLongScript(OpContext& context, Run& run) {
   constexpr Duration kTime = 2 * HangDetector::kBusyFor;
   run.MoveDeadline(context.now.monotonic + kTime);
-  if (const ToForwarder* const from = run.coordination().origin.forwarder()) {
-    context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = kTime});
-  }
+  ReportQueued(context, run.coordination().origin, kTime);
 }
 
 }  // namespace

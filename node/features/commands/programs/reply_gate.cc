@@ -54,9 +54,7 @@ void ReplyGate::Hold(OpContext& context, Run& run) {
   std::string().swap(request.output.reply);
   request.output = {};
   run.outcome = {};
-  if (const ToForwarder* const from = request.edit.coordination.origin.forwarder()) {
-    context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * wait});
-  }
+  ReportQueued(context, request.edit.coordination.origin, 2 * wait);
 }
 
 void ReplyGate::Ended(uint64_t run) {

@@ -12,7 +12,7 @@
 #include "model/types/command.h"
 #include "model/types/reply.h"
 #include "node/features/commands/chunks/voted_chunks.h"
-#include "node/routing/script_time.h"
+#include "node/routing/excused_time.h"
 #include "ring/layout_change.h"
 #include "storage/records/key.h"
 #include "tests/node/bench.h"
@@ -266,17 +266,17 @@ TEST_F(ExecutorTest, ARequestThatIsUnderWayWaitsForALongScriptThatIsAnnouncedLat
   EXPECT_NE(bench_.Reply(read), nullptr);
 }
 
-TEST(ScriptTime, NeitherRevivesADeadlineNorExtendsOneForEver) {
+TEST(ExcusedTime, NeitherRevivesADeadlineNorExtendsOneForEver) {
   using std::chrono::seconds;
   const auto at = [](int second) { return MonotonicTime(seconds(second)); };
-  ScriptTime scripts;
-  scripts.Note(at(10), at(15));
-  scripts.Note(at(16), at(20));
-  EXPECT_EQ(scripts.Extend(at(9), seconds(2)), at(9));
-  EXPECT_EQ(scripts.Extend(at(12), seconds(2)), at(21));
-  EXPECT_EQ(scripts.Extend(at(22), seconds(2)), at(22));
-  scripts.Note(at(19), at(1000));
-  EXPECT_EQ(scripts.Extend(at(12), seconds(2)), at(12) + ScriptTime::kExtensionMax);
+  ExcusedTime excused;
+  excused.Note(at(10), at(15));
+  excused.Note(at(16), at(20));
+  EXPECT_EQ(excused.Extend(at(9), seconds(2)), at(9));
+  EXPECT_EQ(excused.Extend(at(12), seconds(2)), at(21));
+  EXPECT_EQ(excused.Extend(at(22), seconds(2)), at(22));
+  excused.Note(at(19), at(1000));
+  EXPECT_EQ(excused.Extend(at(12), seconds(2)), at(12) + ExcusedTime::kExtensionMax);
 }
 
 TEST_F(ExecutorTest, ResettingACounterKeepsOnlyWhatWasAddedAfterTheRead) {
@@ -707,7 +707,7 @@ TEST_F(ExecutorTest, UnderLoadABlockingPopGetsItsJobFromSlowReplicas) {
   bench_.node().Block(bench_.now(), ticket, Program(), {});
   Settle();
   // The load begins while the client waits, and long before the job comes.
-  bench_.node().NoteLoad(true);
+  bench_.node().NoteLoad(bench_.now(), true);
   for (int second = 0; second < 9; ++second) bench_.Advance(std::chrono::seconds(1));
   const size_t runs_before = runs_;
   bench_.Submit(Command("todo", {"RPUSH", "job"}));
@@ -736,13 +736,74 @@ TEST_F(ExecutorTest, APopThatIsInFlightWhenLoadBeginsGetsFiveDeadlinesToo) {
   AnswerReads();
   ASSERT_TRUE(bench_.HasSent<wire::WriteRequest>(peers_[0]));
   for (int second = 1; second <= 9; ++second) {
-    bench_.node().NoteLoad(true);
+    bench_.node().NoteLoad(bench_.now(), true);
     bench_.Advance(std::chrono::seconds(1));
   }
   ASSERT_EQ(bench_.Reply(ticket), nullptr);
   bench_.Advance(std::chrono::seconds(1));
   ASSERT_NE(bench_.Reply(ticket), nullptr);
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
+}
+
+class LaggingDiskTest : public ExecutorTest {
+ protected:
+  static constexpr uint64_t kPop = 1000;
+
+  // The pop has taken the job, and waits for the other replicas.
+  void SetUp() override {
+    ExecutorTest::SetUp();
+    Do("todo", {"RPUSH", "job"});
+    UseMove();
+    bench_.node().Block(bench_.now(), kPop, Program(), {});
+    AnswerReads();
+    ASSERT_TRUE(bench_.HasSent<wire::WriteRequest>(peers_[0]));
+  }
+  // Returns whether the pop still waits. The first `lagging` peers report a lagging disk.
+  bool WaitsAfter(int seconds, size_t lagging, const wire::Candidacy& candidacy = {}) {
+    for (int second = 0; second < seconds; ++second) {
+      for (const NodeId peer : std::span(peers_).first(lagging)) {
+        bench_.Receive(peer, wire::LeaderNotice{.op = UINT32_MAX,
+                                                .life = 1,
+                                                .fitness = wire::Fitness::kFit,
+                                                .reports = {{.node = peer, .candidacy = candidacy}},
+                                                .times = {.sync_lags = true}});
+      }
+      bench_.Advance(std::chrono::seconds(1));
+    }
+    return bench_.Reply(kPop) == nullptr;
+  }
+  std::string Job() {
+    Settle();
+    return bench_.Reply(kPop) == nullptr ? "no reply" : bench_.Reply(kPop)->result;
+  }
+};
+
+TEST_F(LaggingDiskTest, APopOutlastsAStallOfItsOwnStore) {
+  bench_.node().NoteStore({.is_stalled = true});
+  EXPECT_TRUE(WaitsAfter(60, 0));
+  EXPECT_EQ(Job(), "job");
+}
+
+TEST_F(LaggingDiskTest, APopOutlastsTheLagOfAnotherNode) {
+  EXPECT_TRUE(WaitsAfter(60, 1));
+  EXPECT_EQ(Job(), "job");
+}
+
+TEST_F(LaggingDiskTest, TheDeadlineRunsAgainWhenTheNoticesEnd) {
+  EXPECT_TRUE(WaitsAfter(20, 1));
+  EXPECT_FALSE(WaitsAfter(5, 0));
+}
+
+TEST_F(LaggingDiskTest, AFailedStoreExtendsNoDeadline) {
+  EXPECT_FALSE(WaitsAfter(3, 2, {.store_failed = true}));
+}
+
+TEST_F(LaggingDiskTest, OneNodeThatIsKnownToBeSlowExtendsNoDeadline) {
+  EXPECT_FALSE(WaitsAfter(3, 1, {.penalty = wire::Penalty::kSlow}));
+}
+
+TEST_F(LaggingDiskTest, APopWaitsForTwoNodesThatAreKnownToBeSlow) {
+  EXPECT_TRUE(WaitsAfter(20, 2, {.penalty = wire::Penalty::kSlow}));
 }
 
 class GrowthGateTest : public ExecutorTest {

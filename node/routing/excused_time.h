@@ -1,6 +1,11 @@
-// When this node or another member was busy with a script. As on a Redis server, requests wait for
-// a script, so that time does not count towards their deadlines. The start of heavy load is noted
-// here too (Node::NoteLoad). A plain value.
+// The time that does not count towards the deadlines of requests without a timeout:
+//
+//   - This node or another member runs a script. Requests wait for it, as on a Redis server.
+//   - Writes wait for a slow disk (Leadership::AwaitsDisks).
+//   - Heavy load begins (Node::NoteLoad).
+//
+// These delays end by themselves. A write that gave up meanwhile would take effect later, and
+// nobody would get its reply, such as the job that it has popped. A plain value.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +17,9 @@
 
 namespace eddy::node {
 
-class ScriptTime {
+class ExcusedTime {
  public:
-  // Even if scripts never pause, a request that gets no answer must end.
+  // Even if the delay never ends, a request that gets no answer must end.
   static constexpr Duration kExtensionMax = std::chrono::minutes(3);
 
   // A deadline that has passed, however it is extended.
@@ -30,8 +35,8 @@ class ScriptTime {
     periods_.push_back({since, until});
   }
 
-  // The deadline, plus the time of the scripts that have run in its last `window`. A deadline that
-  // has passed before a script began stays as it is.
+  // The deadline, plus the excused time from its last `window` on. A deadline that has passed
+  // before a period began stays as it is.
   MonotonicTime Extend(MonotonicTime deadline, Duration window) const {
     if (periods_.empty() || periods_.back().until + window <= deadline) return deadline;
     Duration extension{};
