@@ -521,11 +521,11 @@ void Node::Core::BeginStop() {
 void Node::Core::NoteLoad(Now now, bool is_loaded) {
   // The requests in flight have only the default deadline, but the load delays them as much as
   // later ones. So their clocks stop until they have had as much time.
-  if (is_loaded && !commands_.blocking().is_loaded()) {
+  if (is_loaded && !requests_.is_loaded()) {
     const Duration usual = options_.deadline_default;
     excused.Note(now.monotonic, now.monotonic + TimeLimit::Patience(usual) - usual);
   }
-  commands_.blocking().NoteLoad(is_loaded);
+  requests_.NoteLoad(is_loaded);
 }
 
 void Node::Core::Tick(Now now) {

@@ -159,9 +159,8 @@ class Node {
   // Call these two before each Tick. `used`: by this thread, since it started.
   void NoteStore(const StoreState& store);
   void NoteCpuTime(Duration used);
-  // Under heavy load, writes get more time when they are admitted (server/memory/admission.h).
-  // Blocking commands pass no admission, so the node gives them that time while this is true. When
-  // it becomes true, the clocks of all requests without a timeout stop for four default deadlines.
+  // While this is true (server/memory/admission.h), a client's write without a timeout gets five
+  // default deadlines. When it becomes true, the clocks of all such requests stop for four.
   void NoteLoad(Now now, bool is_loaded);
   // A member's verdict on itself (node/health/node_health.h); that of a healthy one if it is not
   // reached.

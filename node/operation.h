@@ -181,7 +181,7 @@ struct OpContext {
     return excused.Extend(deadline, options.deadline_default);
   }
   MonotonicTime DeadlineOf(const Origin& origin, MonotonicTime deadline) const {
-    return origin.Is<ToClient>() && !origin.patient ? deadline : Extended(deadline);
+    return origin.HasTimeout() ? deadline : Extended(deadline);
   }
   bool IsPast(MonotonicTime deadline) const { return now.monotonic >= Extended(deadline); }
   // `request`: anything with an origin and a deadline.

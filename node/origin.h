@@ -58,8 +58,9 @@ struct Origin {
   // Not 0: the answer to its write waits for these other regions
   // (node/features/regions/region_waits.h).
   ring::RegionMask awaited_regions = 0;
-  uint8_t regions_needed = 0;  // of them, or its outcome is unknown
-  bool patient = false;        // as in wire::ForwardRequest
+  uint8_t regions_needed = 0;     // of them, or its outcome is unknown
+  bool patient = false;           // as in wire::ForwardRequest
+  bool inherits_timeout = false;  // it is a part of a request for which HasTimeout is true
   // A client's read that would load more is handed back (Node::LimitReads). Zero: no limit.
   uint32_t read_bytes_max = 0;
   // Set: its program may wait for its keys, and its client has waited since then.
@@ -73,6 +74,8 @@ struct Origin {
   bool Is() const {
     return std::holds_alternative<Address>(to);
   }
+  // A client of this node has set the deadline, so nothing extends it.
+  bool HasTimeout() const { return inherits_timeout || (Is<ToClient>() && !patient); }
   // Null: it has not come from another node.
   const ToForwarder* forwarder() const { return std::get_if<ToForwarder>(&to); }
   // The node that its client is connected to.

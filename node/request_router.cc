@@ -16,6 +16,7 @@
 #include "node/features/log/database_logs.h"
 #include "node/routing/lost_data.h"
 #include "node/routing/row_rules.h"
+#include "node/time_limit.h"
 #include "ring/token.h"
 #include "storage/identity.h"
 #include "storage/records/key.h"
@@ -85,9 +86,13 @@ void RequestRouter::Route(OpContext& context, Origin* origin, wire::ClientReques
   if (IsRequestForCopies(request)) [[unlikely]]
     return BeginCopyCount(context, *origin, request);
 
-  const Duration wait = request.deadline == Duration{}
-                            ? node_.options.deadline_default
-                            : std::min(request.deadline, node_.options.deadline_max);
+  Duration wait = node_.options.deadline_default;
+  if (request.deadline != Duration{}) {
+    wait = std::min(request.deadline, node_.options.deadline_max);
+  } else if (is_loaded_ && request.IsWrite() && origin->has_client()) {
+    // A write that times out has an unknown outcome, and a pop then loses its element.
+    wait = std::min(TimeLimit::Patience(wait), node_.options.deadline_max);
+  }
   MonotonicTime deadline = context.now.monotonic + wait;
   origin->patient |= origin->Is<ToClient>() && request.deadline == Duration{};
 

@@ -39,6 +39,9 @@ class RequestRouter {
   // As Router::List.
   void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
   MoveHolds& moves() { return log_path_.moves(); }
+  // As in Node.
+  void NoteLoad(bool is_loaded) { is_loaded_ = is_loaded; }
+  bool is_loaded() const { return is_loaded_; }
 
  private:
   // What can be refused without knowing where the key is. Inline, like the next one, because every
@@ -62,6 +65,7 @@ class RequestRouter {
   LeaderPath leader_path_;
   LogPath log_path_;
   const QuorumPath quorum_path_;
+  bool is_loaded_ = false;
 };
 
 }  // namespace eddy::node

@@ -35,8 +35,6 @@ void AdmissionStage::Begin(MonotonicTime now, PendingRequest* begun) {
   host_.Admitted(ticket, begun);
   if (begun->charge.is_write()) {
     NoteWrite(begun->charge.cost.bytes());
-    // Compaction may stall a replica, and a write that times out then has an unknown outcome.
-    if (begun->limit.patient && clients_.IsLoaded(now)) begun->request.deadline = patience();
   } else if (const size_t bytes = clients_.LargeReadBytesOf(begun->request); bytes > 0) {
     const node::Requester requester{.forwarder = {}, .id = ticket};
     if (begun->order != 0) {

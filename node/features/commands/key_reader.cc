@@ -107,7 +107,9 @@ void KeyReader::ReadFromQuorum(OpContext& context, Coordination read, uint64_t r
   }
   const uint64_t id = read.op = operations.NextId();
   // The read for a client's command also serves those behind it, so it has no limit.
-  read.origin = {.to = ToEditQueue{run, term}, .since = context.now.monotonic};
+  read.origin = {.to = ToEditQueue{run, term},
+                 .since = context.now.monotonic,
+                 .inherits_timeout = read.origin.HasTimeout()};
   read.any_majority_suffices = read.logged && node_.logs.Of(read.bucket).has_all_records();
   if (!read.one_order) {
     auto& made = operations.Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});

@@ -110,7 +110,9 @@ Run::Key& Run::KeyNamed(std::string_view client_key) {
 Coordination Run::For(const Key& key) const {
   Coordination one = coordination_;
   one.op = 0;
-  one.origin = {.to = ToRun{coordination_.op}, .since = coordination_.origin.since};
+  one.origin = {.to = ToRun{coordination_.op},
+                .since = coordination_.origin.since,
+                .inherits_timeout = coordination_.origin.HasTimeout()};
   one.client_key = key.client_key;
   one.key = key.key;
   return one;

@@ -31,6 +31,10 @@ bool MayGainKeys(const wire::Candidacy& from, const wire::Candidacy& to) {
   return to.penalty < from.penalty || to.moved_here != from.moved_here;
 }
 
+bool IsDiskAwaited(const wire::NodeTimes& times) {
+  return times.sync_lags && times.sync < NodeHealth::kSyncAwaitedMax;
+}
+
 }  // namespace
 
 // The reports of a key's replicas: their own, or else as another replica has passed them on.
@@ -133,11 +137,11 @@ bool Leadership::AwaitsDisks(MonotonicTime now, std::span<const PeerIndex> membe
     if (report == nullptr || report->candidacy.store_failed) return false;
     return report->candidacy.penalty < wire::Penalty::kSlow || ++penalised > 1;
   };
-  if (times_.sync_lags && delays_writes(kSelf)) return true;
+  if (IsDiskAwaited(times_) && delays_writes(kSelf)) return true;
   return std::ranges::any_of(members, [&](PeerIndex member) {
     const PeerState& state = StateOf(member);
-    return state.heard && state.heard->times.sync_lags && now < state.heard_at + kNoticeLasts &&
-           delays_writes(member);
+    return state.heard && IsDiskAwaited(state.heard->times) &&
+           now < state.heard_at + kNoticeLasts && delays_writes(member);
   });
 }
 
@@ -280,8 +284,8 @@ void Leadership::End(uint64_t ticket) {
 }
 
 void Leadership::Tell(const wire::NodeTimes& times) {
-  const bool lagged = std::exchange(times_, times).sync_lags;
-  if (lagged == times.sync_lags) return;
+  const wire::NodeTimes before = std::exchange(times_, times);
+  if (before.sync_lags == times.sync_lags && IsDiskAwaited(before) == IsDiskAwaited(times)) return;
   for (PeerState& state : states_) state.sent_at.reset();
 }
 

@@ -66,6 +66,7 @@ class Leadership {
   std::optional<NodeHealth::Peer> TimesOf(PeerIndex member) const;
   // Whether writes may be waiting for a disk that works but lags, here or on one of `members`. A
   // single node with the penalty kSlow does not count, because leaders and quorums do without it.
+  // Neither do syncs of NodeHealth::kSyncAwaitedMax or longer.
   bool AwaitsDisks(MonotonicTime now, std::span<const PeerIndex> members) const;
   // All members reach each other, and their stores work.
   bool is_intact() const { return is_intact_; }

@@ -28,6 +28,27 @@ def takes_no_writes(cluster):
     return is_stalled and cluster.nodes[0].put("probe", "value", "--timeout", "2s") != harness.OK
 
 
+class Worker:
+    """Has a queue with one job."""
+
+    def __init__(self, client, queue, command):
+        self.client, self.queue, self.command = client, queue, command
+        client.ask("RPUSH", queue, "job")
+
+    def begin_pop(self):
+        self.client.send(self.command, self.queue, *([0] if self.command == "BLPOP" else []))
+
+    def job(self):
+        """A node may refuse a command that it has not begun, which must leave the job in its queue."""
+        try:
+            reply = self.client.receive()
+        except harness.RespError as error:
+            if not str(error).startswith("TRYAGAIN"):
+                raise
+            return self.client.ask("LINDEX", self.queue, 0)
+        return reply[1] if self.command == "BLPOP" else reply
+
+
 class StalledStoresTest(unittest.TestCase):
     @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
     def test_pops_outlast_a_stall(self):
@@ -35,10 +56,8 @@ class StalledStoresTest(unittest.TestCase):
         with harness.Cluster(3, flags=flags, start=False) as cluster, contextlib.ExitStack() as stack:
             switch = prepare_hanging_syncs(cluster, *cluster.nodes, files="*.sst")
             cluster.start()
-            workers = {(node.name, port): stack.enter_context(node.resp(port))
-                       for node in cluster.nodes for port in (harness.RESP, harness.STANDALONE)}
-            for (name, port), worker in workers.items():
-                worker.ask("RPUSH", f"jobs:{name}:{port}", "job")
+            workers = [Worker(stack.enter_context(node.resp(port)), f"{node.name}:{port}:{command}".encode(), command)
+                       for node in cluster.nodes for port in (harness.RESP, harness.STANDALONE) for command in ("LPOP", "BLPOP")]
 
             with concurrent.futures.ThreadPoolExecutor() as pool, cluster.nodes[0].resp() as clock:
                 switch.touch()
@@ -46,13 +65,12 @@ class StalledStoresTest(unittest.TestCase):
                     for node in cluster.nodes:
                         pool.submit(fill_memtables, node, switch)
                     harness.wait_until(lambda: takes_no_writes(cluster), "the stall", 60)
-                    for (name, port), worker in workers.items():
-                        worker.send("BLPOP", f"jobs:{name}:{port}", 0)
+                    for worker in workers:
+                        worker.begin_pop()
                     self.assertEqual(clock.ask("BLPOP", "empty", STALL_SECONDS), [])
                 finally:
                     switch.unlink()
-            for (name, port), worker in workers.items():
-                self.assertEqual(worker.receive(), [f"jobs:{name}:{port}".encode(), b"job"])
+            self.assertEqual([worker.job() for worker in workers], [b"job"] * len(workers))
 
 
 if __name__ == "__main__":

@@ -157,23 +157,19 @@ TEST_F(AdmissionStageTest, AForwardedWriteThatAsksForMoreTimeKeepsItsCharge) {
   EXPECT_EQ(stage_.forwarded_bytes(), 0u);
 }
 
-TEST_F(AdmissionStageTest, LargeWritesForOtherNodesGiveTheWritesOfClientsMoreTime) {
-  const auto time_of_write = [this] {
-    Submit(Put("small"));
-    return last_deadline_;
-  };
+TEST_F(AdmissionStageTest, LargeWritesForOtherNodesCountAsLoad) {
   for (int count = 0; count < 10; ++count) stage_.NoteWriteOfPeer(now_, 500'000);
-  EXPECT_EQ(time_of_write(), Duration{});
+  EXPECT_FALSE(stage_.IsLoaded(now_));
   stage_.NoteWriteOfPeer(now_, 4'000'000);
-  EXPECT_EQ(time_of_write(), seconds(10));
+  EXPECT_TRUE(stage_.IsLoaded(now_));
 
   now_ += seconds(10);
-  EXPECT_EQ(time_of_write(), Duration{});
+  EXPECT_FALSE(stage_.IsLoaded(now_));
   for (const uint64_t op : {1u, 2u}) {
     ASSERT_TRUE(Forward(Put("large")));
     stage_.NoteReply(now_, kForwarder, {.op = op});
   }
-  EXPECT_EQ(time_of_write(), seconds(10));
+  EXPECT_TRUE(stage_.IsLoaded(now_));
 }
 
 TEST_F(AdmissionStageTest, OnlyForwardedReadsOutwaitTheirDeadlineBehindALargeRead) {

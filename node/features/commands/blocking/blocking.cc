@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "node/time_limit.h"
 #include "ring/token.h"
 
 namespace eddy::node {
@@ -59,10 +58,7 @@ void Blocking::AskFor(OpContext& context, uint64_t ticket) {
                       .request = client.request.id,
                       .since = context.now.monotonic,
                       .waits_since = client.since};
-  wire::ClientRequest request = client.request;
-  // If the deadline passed after the leader has taken an element, nobody would get that element.
-  if (is_loaded_) request.deadline = TimeLimit::Patience(node_.options.deadline_default);
-  node_.router.Coordinate(context.now, origin, std::move(request));
+  node_.router.Coordinate(context.now, origin, wire::ClientRequest(client.request));
 }
 
 void Blocking::Take(OpContext& context, wire::ClientReply&& reply) {

@@ -38,9 +38,6 @@ class Blocking {
   // True: it was a further answer about a client who waits there, and is dealt with.
   bool TakeLateAnswer(OpContext& context, PeerIndex from, wire::ForwardReply* reply);
   const BlockedClients& clients() const { return clients_; }
-  // See Node::NoteLoad.
-  void NoteLoad(bool is_loaded) { is_loaded_ = is_loaded; }
-  bool is_loaded() const { return is_loaded_; }
 
   // --- On the leader.
 
@@ -85,7 +82,6 @@ class Blocking {
   BlockedClients clients_;
   std::deque<std::pair<MonotonicTime, uint64_t>> leaves_;  // until when, and the ticket; ascending
   bool leaders_changed_ = false;                           // since the last review
-  bool is_loaded_ = false;
   MonotonicTime review_at_;
   uint32_t reviews_ = 0;
   std::set<std::string> queue_databases_;

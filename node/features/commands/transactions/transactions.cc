@@ -220,8 +220,10 @@ void Transactions::Try(OpContext& context, TransactionOp& transaction) {
 
 void Transactions::Advance(OpContext& context, TransactionOp& transaction) {
   for (;;) {
+    const Coordination& asked = transaction.coordination();
     Send(context, transaction.id(), transaction.TakeAsks(context.now.monotonic),
-         context.Left(transaction.coordination().deadline));
+         context.DeadlineOf(asked.origin, asked.deadline) - context.now.monotonic,
+         asked.origin.HasTimeout());
     if (transaction.phase() == TransactionOp::Phase::kEnded) return End(context, transaction);
     if (transaction.phase() != TransactionOp::Phase::kRunning) return;
     RunProgram(context, transaction);
@@ -399,7 +401,8 @@ void Transactions::Answer(OpContext& context, TransactionOp& transaction,
 
 // --- Requests to the keys and the record
 
-void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left) {
+void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left,
+                        bool is_timeout) {
   for (Ask& ask : asks) {
     const RequestId name{~node_.lease.lease().boot, ++asked_};
     asks_.emplace(asked_, Ask{.about = ask.about, .tries = ask.tries});
@@ -409,7 +412,10 @@ void Transactions::Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks
     // Zero would be the node's default.
     ask.request.deadline = std::max(left, Duration(1));
     node_.router.Coordinate(context.now,
-                            {.to = ToRun{id}, .request = name, .since = context.now.monotonic},
+                            {.to = ToRun{id},
+                             .request = name,
+                             .since = context.now.monotonic,
+                             .inherits_timeout = is_timeout},
                             std::move(ask.request));
   }
 }
@@ -441,7 +447,7 @@ void Transactions::Finish(OpContext& context, FinishOp&& finish) {
 
 void Transactions::AdvanceFinish(OpContext& context, uint64_t id) {
   FinishOp& finish = *finishing_.Find(id);
-  Send(context, id, finish.TakeAsks(context.now.monotonic), FinishOp::kTime);
+  Send(context, id, finish.TakeAsks(context.now.monotonic), FinishOp::kTime, /*is_timeout=*/false);
   if (finish.has_settled()) BeginIfWaiting(context, queues_.Leave(id));
   if (!finish.ended()) return;
   for (const std::string& key : finish.keys()) executor_.Resume(context, key);

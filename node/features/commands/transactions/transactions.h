@@ -85,7 +85,9 @@ class Transactions {
   // Whether the process that began the transaction is none of those that this node can reach.
   bool IsOrphan(const OpContext& context, std::string_view record) const;
   void AbortOrphans(OpContext& context);
-  void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);
+  // `is_timeout`: a client has set `left`.
+  void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left,
+            bool is_timeout);
 
   const Services node_;
   Executor& executor_;

@@ -784,6 +784,20 @@ TEST_F(LaggingDiskTest, APopOutlastsAStallOfItsOwnStore) {
   EXPECT_EQ(Job(), "job");
 }
 
+TEST_F(LaggingDiskTest, UnderLoadAPlainWriteOutlastsAStallToo) {
+  bench_.node().NoteLoad(bench_.now(), true);
+  bench_.node().NoteStore({.is_stalled = true});
+  const uint64_t push = bench_.Submit(Command("other", {"RPUSH", "job"}));
+  EXPECT_TRUE(WaitsAfter(60, 0));
+  EXPECT_EQ(bench_.Reply(push), nullptr);
+}
+
+TEST_F(LaggingDiskTest, SyncsThatClientsWouldNotWaitForExtendNoDeadline) {
+  bench_.node().NoteStore(
+      {.syncing_for = std::chrono::milliseconds(500), .last_sync = std::chrono::seconds(3)});
+  EXPECT_FALSE(WaitsAfter(3, 0));
+}
+
 TEST_F(LaggingDiskTest, APopOutlastsTheLagOfAnotherNode) {
   EXPECT_TRUE(WaitsAfter(60, 1));
   EXPECT_EQ(Job(), "job");
