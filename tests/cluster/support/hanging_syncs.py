@@ -23,7 +23,8 @@ int fdatasync(int file) {
 def prepare_hanging_syncs(cluster, *nodes, files="*"):
     """Returns the switch, a path. While it exists, syncs of `files` hang. Requires nodes that have not started."""
     switch, library = pathlib.Path(cluster.folder, "hang"), os.path.join(cluster.folder, "hang.so")
-    subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', f'-DFILES="{files}"', "-o", library, "-xc", "-"], input=SOURCE, check=True)
+    macros = (f'-DSWITCH="{switch}"', f'-DFILES="{files}"')
+    subprocess.run(["cc", "-shared", "-fPIC", *macros, "-o", library, "-xc", "-"], input=SOURCE, check=True)
     for node in nodes:
         node.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
     return switch
