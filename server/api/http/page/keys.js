@@ -125,7 +125,8 @@ function forgetPlace() {
 // The error of the user's own request stays.
 function lookUpAfterSilence() {
   const subject = opened;
-  if (seen.silentSince) return;
+  // A node that is still starting would refuse the request, and a refusal is not repeated.
+  if (seen.silentSince || seen.status?.nodes.find((node) => node.name === seen.status.said_by)?.ready === false) return;
   if (listing?.isShown && listing.error instanceof Silence) return listing.kind ? openRange(listing.kind, listing.view) : continueListing(listing);
   if (!(subject?.unread instanceof Silence)) return;
   return act(subject, showKey, () => lookUp(subject, subject.journey));
