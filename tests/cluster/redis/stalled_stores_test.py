@@ -39,11 +39,11 @@ class Worker:
         self.client.send(self.command, self.queue, *([0] if self.command == "BLPOP" else []))
 
     def job(self):
-        """A node may refuse a command that it has not begun, which must leave the job in its queue."""
+        """Admission may refuse an LPOP, which must leave the job in its queue. A BLPOP passes no admission."""
         try:
             reply = self.client.receive()
         except harness.RespError as error:
-            if not str(error).startswith("TRYAGAIN"):
+            if self.command == "BLPOP" or not str(error).startswith("TRYAGAIN"):
                 raise
             return self.client.ask("LINDEX", self.queue, 0)
         return reply[1] if self.command == "BLPOP" else reply
