@@ -16,7 +16,8 @@ bool Shutdown::Advance(MonotonicTime now, const Progress& progress) {
   if (progress.hands_over) handed_over_at_ = now;
   const bool is_idle =
       progress.requests_ended || (progress.requests_answered && elapsed > kStragglersMax);
-  const bool drained = (is_idle && now >= handed_over_at_ + kLinger) || elapsed > kDrainMax;
+  const Duration drain_max = progress.requests_answered ? kDrainMax : kAnswersMax;
+  const bool drained = (is_idle && now >= handed_over_at_ + kLinger) || elapsed > drain_max;
   const bool left = (progress.clients_gone && progress.store_idle) || elapsed > kLeaveMax;
   if (stage_ == Stage::kDraining && drained) {
     stage_ = Stage::kLeaving;

@@ -23,6 +23,9 @@ class Shutdown {
   enum class Then : uint8_t { kExit, kReopen };
 
   static constexpr Duration kDrainMax = std::chrono::seconds(3);
+  // Instead, while a request has no answer. Slow disks extend its deadline, and a pop that is cut
+  // off loses its job. Compose kills a node after 20 seconds.
+  static constexpr Duration kAnswersMax = std::chrono::seconds(15);
   // For writes that were answered but are still on their way to a slower replica.
   static constexpr Duration kStragglersMax = std::chrono::milliseconds(500);
   // Commands that were forwarded during a handover are redirected. If the connection closed before

@@ -37,8 +37,14 @@ TEST_F(ShutdownTest, WaitsOnlyBrieflyForSlowReplicasOfAnsweredWrites) {
   EXPECT_EQ(After(Duration(1), answered), Shutdown::Stage::kLeaving);
 }
 
+TEST_F(ShutdownTest, AHandoverGetsLessTimeThanRequestsWithoutAnAnswer) {
+  const Shutdown::Progress handing_over{.requests_answered = true, .hands_over = true};
+  EXPECT_EQ(After(Shutdown::kDrainMax, handing_over), Shutdown::Stage::kDraining);
+  EXPECT_EQ(After(Duration(1), handing_over), Shutdown::Stage::kLeaving);
+}
+
 TEST_F(ShutdownTest, EachStageHasItsOwnTimeLimit) {
-  EXPECT_EQ(After(Shutdown::kDrainMax, {}), Shutdown::Stage::kDraining);
+  EXPECT_EQ(After(Shutdown::kAnswersMax, {}), Shutdown::Stage::kDraining);
   EXPECT_EQ(After(Duration(1), {}), Shutdown::Stage::kLeaving);
   EXPECT_EQ(After({}, {.store_idle = true}), Shutdown::Stage::kLeaving);
   EXPECT_EQ(After(Shutdown::kLeaveMax, {.clients_gone = true}), Shutdown::Stage::kLeaving);
