@@ -40,6 +40,12 @@ void Node::Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration
   core_->Resume(context);
 }
 
+void Node::PutBack(Now now, uint64_t ticket, wire::ClientRequest request) {
+  OpContext context = core_->Context(now);
+  core_->commands().blocking().PutBack(context, ticket, std::move(request));
+  core_->Resume(context);
+}
+
 void Node::Unblock(Now now, uint64_t ticket) {
   OpContext context = core_->Context(now);
   core_->commands().blocking().Unblock(context, ticket);

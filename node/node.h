@@ -66,6 +66,9 @@ class Node {
   void Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   // Nobody waits for it any longer: it is answered soon, as it may have been already.
   void Unblock(Now now, uint64_t ticket);
+  // Like Block, for a program that returns what another has taken for a client that has gone. It
+  // never waits for its keys, and is repeated for as long as it is refused and this node runs.
+  void PutBack(Now now, uint64_t ticket, wire::ClientRequest request);
   // Whether a leader has found nothing for it, so that it sees every write from now on.
   bool HasWaited(uint64_t ticket) const;
   // Sends a message to the subscribers of the other members that `wants` accepts, without a log

@@ -57,6 +57,7 @@ eddy_library(eddy_resp
           api/redis/programs/resp_eval.cc api/redis/programs/resp_functions.cc api/redis/programs/resp_libraries.cc
           api/redis/control/resp_settings.cc
           api/redis/pubsub/own_writes.cc api/redis/pubsub/resp_caching.cc api/redis/pubsub/resp_tracking.cc api/redis/programs/resp_wait.cc
+          api/redis/programs/resp_put_back.cc
           api/redis/programs/resp_program_run.cc api/redis/programs/resp_reads.cc api/redis/programs/resp_script_batch.cc
           api/redis/resp_other_commands.cc api/redis/resp_revocation.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_node eddy_ring eddy_types eddy_wire eddy_lua eddy_resp_writer

@@ -74,12 +74,10 @@ void NodeHealth::JudgeStore(MonotonicTime now, std::span<const Peer> peers) {
     sync_lags_until_ = now + kSyncHangsAfter;
   }
   times_.sync_lags = now < sync_lags_until_;
-  // JudgeSpeed measures only once a second, and may meet such a sync when it has just begun.
-  const Duration longest = std::max(store_.syncing_for, store_.last_sync);
-  if (store_.syncing_for > Duration{} && longest >= kSyncAwaitedMax) times_.sync = longest;
   const auto lagging = static_cast<size_t>(
       std::ranges::count_if(peers, [](const Peer& peer) { return peer.times.sync_lags; }));
-  const bool is_excused = !store_failed_ && 2 * lagging >= peers.size();
+  // With a single peer, every vote needs this node anyway.
+  const bool is_excused = !store_failed_ && (peers.size() < 2 || 2 * lagging >= peers.size());
   store_failed_ = store_.has_error || has_outdated_disk_ ||
                   store_.syncing_for >= (is_excused ? kSyncSurelyHangsAfter : kSyncHangsAfter);
 }

@@ -25,11 +25,8 @@ class NodeHealth {
   static constexpr Duration kPenaltyMax = std::chrono::minutes(16);
   static constexpr Duration kForgetsAfter = std::chrono::hours(1);
   static constexpr Duration kSyncHangsAfter = std::chrono::seconds(1);
-  // Even if the peers' syncs lag too.
+  // Even if the peers' syncs lag too, or no quorum can do without this node.
   static constexpr Duration kSyncSurelyHangsAfter = std::chrono::seconds(5);
-  // Deadlines wait only for quicker syncs. A write can meet two, and common Redis clients resend
-  // it after five seconds. Each try would then take effect unnoticed, which is worse than an error.
-  static constexpr Duration kSyncAwaitedMax = std::chrono::milliseconds(2500);
   static constexpr int kSlowSeconds = 5;
 
   // A connected member of this node's region whose store works.

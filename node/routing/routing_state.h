@@ -37,7 +37,7 @@ inline constexpr Duration kDecisionWaitMax = std::chrono::seconds(10);
 
 // Whether the node still does that, if the write's outcome is open.
 inline bool AwaitsDecision(const Origin& origin, const Routing& routing, MonotonicTime now) {
-  return routing.has_log && origin.command && origin.patient && !origin.waits_since &&
+  return routing.has_log && origin.command && origin.patient &&
          now < origin.since + kDecisionWaitMax;
 }
 

@@ -37,6 +37,8 @@ class Front {
   virtual uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) = 0;
   // Nobody waits for it any longer: `done` is called soon.
   virtual void Unblock(uint64_t ticket) = 0;
+  // As node::Node::PutBack.
+  virtual void PutBack(wire::ClientRequest /*request*/) {}
   // As node::Node::HasWaited.
   virtual bool HasWaited(uint64_t /*ticket*/) { return false; }
   // The error for the request that is being handled, if it has outlived its deadline in this node

@@ -106,6 +106,9 @@ class Listeners::PortFront final : public Front, RowHost {
     return backend_.shard->Block(std::move(request), wait_max, std::move(done));
   }
   void Unblock(uint64_t ticket) override { backend_.shard->Unblock(ticket); }
+  void PutBack(wire::ClientRequest request) override {
+    backend_.shard->PutBack(std::move(request));
+  }
   bool HasWaited(uint64_t ticket) override { return backend_.shard->node().HasWaited(ticket); }
   std::optional<Error> RefuseIfLate() override { return backend_.shard->RefuseIfLate(); }
   bool HasStalledSince(MonotonicTime since) override {

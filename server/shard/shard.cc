@@ -535,6 +535,21 @@ uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, ReplyCallb
   return ticket;
 }
 
+void Shard::PutBack(wire::ClientRequest request) {
+  AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
+  // A restore replaces what the key holds.
+  if (!buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys)) return;
+  const uint64_t ticket = NewBareTicket([this](wire::ClientReply&& reply) {
+    if (!reply.error) return;
+    log_.Log(clock(), "put back", LogLevel::kWarning,
+             "a job may be lost, because the client of its blocking pop has hung up and the job "
+             "could not be put back: " +
+                 reply.error->text);
+  });
+  awaited_keys_.emplace(ticket, std::move(awaited));
+  node_.PutBack(host_.now(), ticket, std::move(request));
+}
+
 void Shard::Answer(node::ClientAnswer&& answer) {
   if (answer.ticket >= kBlockedTickets) {
     auto blocked = blocked_.extract(answer.ticket);

@@ -97,6 +97,7 @@ class Shard final : AdmissionStage::Host {
   void Submit(wire::ClientRequest&& request, ReplyCallback done, Door door = Door::kNative);
   uint64_t Block(wire::ClientRequest request, Duration wait_max, ReplyCallback done);
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
+  void PutBack(wire::ClientRequest request);
   // `deadline`: the request's own; zero: the default.
   std::optional<Error> RefuseIfLate(Duration deadline = {});
   // From another node, for this shard's.

@@ -31,10 +31,6 @@ bool MayGainKeys(const wire::Candidacy& from, const wire::Candidacy& to) {
   return to.penalty < from.penalty || to.moved_here != from.moved_here;
 }
 
-bool IsDiskAwaited(const wire::NodeTimes& times) {
-  return times.sync_lags && times.sync < NodeHealth::kSyncAwaitedMax;
-}
-
 }  // namespace
 
 // The reports of a key's replicas: their own, or else as another replica has passed them on.
@@ -131,18 +127,14 @@ std::optional<NodeHealth::Peer> Leadership::TimesOf(PeerIndex member) const {
 bool Leadership::AwaitsDisks(MonotonicTime now, std::span<const PeerIndex> members) const {
   // Notices can queue behind large values, so one that is somewhat late still counts.
   constexpr Duration kNoticeLasts = 3 * kRefreshPeriod;
-  size_t penalised = 0;
-  const auto delays_writes = [&](PeerIndex member) {
-    const wire::MemberReport* const report = ReportOf(member);
-    if (report == nullptr || report->candidacy.store_failed) return false;
-    return report->candidacy.penalty < wire::Penalty::kSlow || ++penalised > 1;
+  const auto delays_writes = [](const wire::NodeTimes& times) {
+    return times.sync_lags && times.sync < NodeHealth::kSyncSurelyHangsAfter;
   };
-  if (IsDiskAwaited(times_) && delays_writes(kSelf)) return true;
-  return std::ranges::any_of(members, [&](PeerIndex member) {
-    const PeerState& state = StateOf(member);
-    return state.heard && IsDiskAwaited(state.heard->times) &&
-           now < state.heard_at + kNoticeLasts && delays_writes(member);
-  });
+  return delays_writes(times_) || std::ranges::any_of(members, [&](PeerIndex member) {
+           const PeerState& state = StateOf(member);
+           return state.heard && delays_writes(state.heard->times) &&
+                  now < state.heard_at + kNoticeLasts && IsPresent(member);
+         });
 }
 
 std::optional<PeerIndex> Leadership::CandidateOf(const Placement& placement,
@@ -284,8 +276,8 @@ void Leadership::End(uint64_t ticket) {
 }
 
 void Leadership::Tell(const wire::NodeTimes& times) {
-  const wire::NodeTimes before = std::exchange(times_, times);
-  if (before.sync_lags == times.sync_lags && IsDiskAwaited(before) == IsDiskAwaited(times)) return;
+  const bool lagged = std::exchange(times_, times).sync_lags;
+  if (lagged == times.sync_lags) return;
   for (PeerState& state : states_) state.sent_at.reset();
 }
 

@@ -72,7 +72,7 @@ bool Regions::Admit(OpContext& context, HomeState home, const Origin& origin,
   }
   const ToForwarder* const from = origin.forwarder();
   const Duration usual = node_.options.deadline_default;
-  const bool is_patient = from == nullptr && (origin.patient || origin.Is<ToBlockedClient>());
+  const bool is_patient = from == nullptr && origin.patient;
   const MonotonicTime until = is_patient ? origin.since + TimeLimit::Patience(usual) : *deadline;
   if (request->IsWrite()) {
     *deadline = std::max(*deadline, std::min(context.now.monotonic + usual, until));

@@ -22,6 +22,7 @@ eddy_python_test(memory_limit_test SCRIPT memory_limit_test.py COST 10 PROCESSOR
 eddy_python_test(memory_test SCRIPT memory_test.py)
 eddy_python_test(one_server_test SCRIPT one_server_test.py COST 10)
 eddy_python_test(queues_test SCRIPT queues_test.py)
+eddy_python_test(slow_syncs_test SCRIPT slow_syncs_test.py COST 15)
 eddy_python_test(stalled_stores_test SCRIPT stalled_stores_test.py COST 20)
 eddy_python_test(redis_tools_test SCRIPT redis_tools_test.py)
 eddy_python_test(clearings_test SCRIPT clearings_test.py COST 5)

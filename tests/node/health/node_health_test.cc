@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <span>
 
 #include <gtest/gtest.h>
 
@@ -71,6 +72,16 @@ TEST_F(HealthOfANode, ALongSyncIsAFailureUnlessThePeersSyncsLagToo) {
   peers_[0].times.sync_lags = false;
   EXPECT_EQ(PenaltyAfter(seconds(1)), wire::Penalty::kStoreFailed);
   EXPECT_TRUE(health_.store_failed());
+}
+
+TEST_F(HealthOfANode, ALongSyncIsAFailureOnlyLaterIfEveryVoteNeedsThisNode) {
+  const auto has_failed_after = [&](Duration syncing_for) {
+    health_.NoteStore({.syncing_for = syncing_for});
+    health_.Tick(now_, {}, std::span(peers_).first(1));
+    return health_.store_failed();
+  };
+  EXPECT_FALSE(has_failed_after(seconds(4)));
+  EXPECT_TRUE(has_failed_after(NodeHealth::kSyncSurelyHangsAfter));
 }
 
 TEST_F(HealthOfANode, IsSlowByItsNetworkButNotByOneLinkOrItsOwnLoad) {

@@ -159,6 +159,7 @@ enum class PlantedBug : uint16_t {
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
   kDiskLagUntold,         // a node does not hear that the disk of another one lags
+  kPopNotPutBack,         // what a blocking pop takes for a client that has hung up is dropped
   // Of partitions that move (tests/simulator/bugs/move_bugs.h).
   kNoFence,              // replicas serve requests of any epoch
   kFenceInMemory,        // a restart forgets which epochs are refused
@@ -487,6 +488,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "beacon-vouches-for-disk",
                         "leave-awaited",
                         "disk-lag-untold",
+                        "pop-not-put-back",
                         "no-fence",
                         "fence-in-memory",
                         "copy-before-fence",
@@ -728,7 +730,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kSwitchTogether,       PlantedBug::kHintKeepsEpoch,
     PlantedBug::kReleaseDeletes,       PlantedBug::kJoinOrderRepeated,
     PlantedBug::kSetsNeedLeader,       PlantedBug::kSweepEndsEarly,
-    PlantedBug::kDeleteIgnoresContext, PlantedBug::kDiskLagUntold};
+    PlantedBug::kDeleteIgnoresContext, PlantedBug::kDiskLagUntold,
+    PlantedBug::kPopNotPutBack};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

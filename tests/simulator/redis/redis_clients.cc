@@ -80,13 +80,14 @@ void RedisClients::Close(ConnectionId id) {
   nodes_[connection.node.value]->NotifySockets();
 }
 
-void RedisClients::Ask(NodeIndex node, uint32_t database, const std::vector<RedisCommand>& commands,
-                       Then then) {
+RedisClients::ConnectionId RedisClients::Ask(NodeIndex node, uint32_t database,
+                                             const std::vector<RedisCommand>& commands, Then then) {
   const ConnectionId id = Open(node, database);
   Send(id, commands, [this, id, then = std::move(then)](const Replies& replies) {
     Close(id);
     then(replies);
   });
+  return id;
 }
 
 void RedisClients::Read(ConnectionId id, std::string_view bytes, bool closed) {

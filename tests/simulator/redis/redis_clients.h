@@ -50,11 +50,17 @@ class RedisClients {
   void Send(ConnectionId id, const std::vector<RedisCommand>& commands, Then then);
   void Close(ConnectionId id);
   // Sends one pipeline on a connection of its own.
-  void Ask(NodeIndex node, uint32_t database, const std::vector<RedisCommand>& commands, Then then);
+  ConnectionId Ask(NodeIndex node, uint32_t database, const std::vector<RedisCommand>& commands,
+                   Then then);
 
   // kRedisReplied.
   void OnEvent(const Event& event);
 
+  // Whether the connection is open, and a reply of its pipeline has not arrived.
+  bool Awaits(ConnectionId id) const {
+    const auto found = connections_.find(id);
+    return found != connections_.end() && found->second.replies.size() < found->second.expected;
+  }
   bool idle() const { return connections_.empty(); }
   // The commands on open connections that have no reply yet.
   size_t unanswered() const { return unanswered_; }

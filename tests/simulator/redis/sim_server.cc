@@ -230,6 +230,11 @@ void SimServer::Unblock(uint64_t ticket) {
   node_.Unblock(now(), ticket);
 }
 
+void SimServer::PutBack(wire::ClientRequest request) {
+  if (setting_.bug == PlantedBug::kPopNotPutBack) return;
+  node_.PutBack(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
+}
+
 void SimServer::Answer(uint64_t ticket, wire::ClientReply reply) {
   if (ticket >= kAdmittedTickets) return admission_->Answer(ticket, std::move(reply));
   auto asked = tickets_.extract(ticket);

@@ -83,6 +83,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   void Submit(wire::ClientRequest&& request, Done done) override;
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override;
   void Unblock(uint64_t ticket) override;
+  void PutBack(wire::ClientRequest request) override;
   void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
   void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
   void Publish(wire::Publication publication) override;

@@ -14,6 +14,7 @@
 //           | "tiny chunks"                 of 4 elements; a delete empties one in each batch
 //           | "fails with" BUG..            planted bugs (planted_bug.h) that break this one
 //   step    = ["begin"] (request | redis) | "await" NAME | "retry" NAME "at" NODE
+//           | "hang-up" NAME                a Redis client closes its connection before the reply
 //           | "partition" NODE.. "|" NODE.. ["|" NODE..].. | "cut" NODE.. "->" NODE.. | "heal"
 //           | "reset" NODE "from" NODE..    its connections to them close, and all keep running
 //           | "kill" NODE.. | "power-loss" NODE.. ["keeping-tail"] | "stop" NODE..
@@ -165,6 +166,9 @@ struct RedisStep {
 struct AwaitStep {
   std::string name;
 };
+struct HangUpStep {
+  std::string name;
+};
 struct RetryStep {
   std::string name;
   std::string node;
@@ -252,9 +256,9 @@ struct CheckStep {
 };
 
 using Action =
-    std::variant<RequestStep, RedisStep, AwaitStep, RetryStep, CutStep, PartitionStep, HealStep,
-                 ResetStep, MachineStep, PauseStep, ClockStep, LeapStep, FailStep, ForgetStep,
-                 RotStep, CopyStep, OrderStep, LogRemovalStep, WaitStep, CheckStep>;
+    std::variant<RequestStep, RedisStep, AwaitStep, HangUpStep, RetryStep, CutStep, PartitionStep,
+                 HealStep, ResetStep, MachineStep, PauseStep, ClockStep, LeapStep, FailStep,
+                 ForgetStep, RotStep, CopyStep, OrderStep, LogRemovalStep, WaitStep, CheckStep>;
 
 struct Step {
   uint32_t line = 0;

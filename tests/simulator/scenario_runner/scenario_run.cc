@@ -299,7 +299,7 @@ void ScenarioRun::Do(const RedisStep& step) {
   Attempt* const attempt = &attempts_[ticket];
   attempt->node = IndexOfName(step.node);
   attempt->over_at = world_.now + kRedisPatience;
-  redis_.Ask(attempt->node, 0, commands, [attempt](const RedisClients::Replies& all) {
+  const auto take = [attempt](const RedisClients::Replies& all) {
     const RedisReply& last = all.back();
     Outcome& outcome = attempt->outcome.emplace(Outcome{});
     for (std::string& value : last.value.Texts()) {
@@ -310,7 +310,8 @@ void ScenarioRun::Do(const RedisStep& step) {
     outcome.kind = unknown ? Class::kUnknown : Class::kNotDone;
     const Code code = last.refused() ? Code::kUnavailable : Code::kInvalidArgument;
     outcome.reply.error = Error{unknown ? Code::kUnknownOutcome : code, last.value.text};
-  });
+  };
+  attempt->connection = redis_.Ask(attempt->node, 0, commands, take);
   if (!step.name.empty()) requests_[step.name] = ticket;
   if (step.awaited) Await(ticket);
 }
@@ -322,6 +323,13 @@ void ScenarioRun::Do(const RetryStep& step) {
 }
 
 void ScenarioRun::Do(const AwaitStep& step) { Await(requests_.find(step.name)->second); }
+
+void ScenarioRun::Do(const HangUpStep& step) {
+  Attempt& attempt = attempts_.find(requests_.find(step.name)->second)->second;
+  if (!redis_.Awaits(attempt.connection)) return Fail("the client waits no longer");
+  redis_.Close(attempt.connection);
+  attempt.outcome.emplace(Outcome{}).kind = Class::kUnknown;
+}
 
 uint64_t ScenarioRun::Send(wire::ClientRequest request, const std::string& node, std::string keep) {
   const uint64_t ticket = ++tickets_;

@@ -59,12 +59,16 @@ Action ScenarioParser::ParseAction(Words& words) {
   for (const auto& [name, what] : kMachineVerbs) {
     if (verb == name) return ParseMachine(words, what);
   }
-  if (verb == "await" || verb == "retry") {
+  if (verb == "await" || verb == "hang-up" || verb == "retry") {
     std::string name = words.Take("a request's name");
     if (!requests_.contains(name)) {
       words.Wrong(fmt::format("no request before was named {}: say 'as NAME' there", Quoted(name)));
     }
     if (verb == "await") return AwaitStep{std::move(name)};
+    if (verb == "hang-up") {
+      if (!pipelines_.contains(name)) words.Wrong("only a Redis client can hang up");
+      return HangUpStep{std::move(name)};
+    }
     if (pipelines_.contains(name)) words.Wrong("Redis commands have no id: send them again");
     words.Need("at");
     return RetryStep{std::move(name), TakeNode(words)};

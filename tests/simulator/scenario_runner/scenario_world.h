@@ -60,6 +60,7 @@ class ScenarioRun final : public Machines {
     bool submitted = false;
     VirtualTime over_at;  // the client's deadline
     std::optional<Outcome> outcome;
+    RedisClients::ConnectionId connection = {};
   };
 
   void NameNodes();
@@ -70,6 +71,7 @@ class ScenarioRun final : public Machines {
   void Do(const RequestStep& step);
   void Do(const RedisStep& step);
   void Do(const AwaitStep& step);
+  void Do(const HangUpStep& step);
   void Do(const RetryStep& step);
   void Do(const CutStep& step);
   void Do(const PartitionStep& step);

@@ -49,6 +49,14 @@ void Blocking::Block(OpContext& context, uint64_t ticket, wire::ClientRequest&& 
   AskFor(context, ticket);
 }
 
+void Blocking::PutBack(OpContext& context, uint64_t ticket, wire::ClientRequest&& request) {
+  request.id = {node_.lease.lease().boot, ticket};
+  // As for a client that has waited, a refusal leads to another try.
+  clients_.Add(ticket,
+               {.request = std::move(request), .since = context.now.monotonic, .has_waited = true});
+  AskFor(context, ticket);
+}
+
 void Blocking::AskFor(OpContext& context, uint64_t ticket) {
   clients_.Become(ticket, BlockedClients::Stage::kAsks);
   BlockedClients::Client& client = *clients_.Find(ticket);
@@ -57,6 +65,7 @@ void Blocking::AskFor(OpContext& context, uint64_t ticket) {
   const Origin origin{.to = ToBlockedClient{},
                       .request = client.request.id,
                       .since = context.now.monotonic,
+                      .patient = true,
                       .waits_since = client.since};
   node_.router.Coordinate(context.now, origin, wire::ClientRequest(client.request));
 }

@@ -33,6 +33,7 @@ class Blocking {
 
   void Block(OpContext& context, uint64_t ticket, wire::ClientRequest&& request, Duration wait_max);
   void Unblock(OpContext& context, uint64_t ticket) { EndClients(context, {ticket}); }
+  void PutBack(OpContext& context, uint64_t ticket, wire::ClientRequest&& request);
   // The answer to a client's request.
   void Take(OpContext& context, wire::ClientReply&& reply);
   // True: it was a further answer about a client who waits there, and is dealt with.

@@ -11,6 +11,7 @@
 #include "model/types/reply.h"
 #include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_blocking.h"
+#include "server/api/redis/programs/resp_put_back.h"
 #include "server/api/redis/resp_error.h"
 
 namespace eddy::server {
@@ -155,6 +156,8 @@ void RespWait::Proceed() {
 
 void RespWait::Woken(size_t source, wire::ClientReply reply) {
   sources_[source].ticket.reset();
+  // With keys apart, the wait has only peeked.
+  if (client_ == nullptr && !is_apart_) return PutBack(reply);
   // In a linearizable bucket each key has an order of its own, also beside another one.
   if (!is_apart_ && keys_.size() > 1 && reply.error && reply.error->code == Code::kUnsupported) {
     return GoApart();
@@ -170,7 +173,11 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
 void RespWait::Taken(size_t source, wire::ClientReply reply) {
   takes_ = false;
   if (!reply.error && RespIsNull(reply.result)) return Proceed();
-  if (client_ != nullptr) NoteWriteOfWait(*client_, reply);
+  if (client_ != nullptr) {
+    NoteWriteOfWait(*client_, reply);
+  } else {
+    PutBack(reply);
+  }
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.emplace(source, std::move(reply.result));
   } else {
@@ -178,6 +185,10 @@ void RespWait::Taken(size_t source, wire::ClientReply reply) {
     ending_ = std::move(reply);
   }
   Proceed();
+}
+
+void RespWait::PutBack(const wire::ClientReply& reply) {
+  if (auto write = RespPutBackOf(program_, reply.result)) front_.PutBack(*std::move(write));
 }
 
 void RespWait::End(const wire::ClientReply& reply) {

@@ -40,7 +40,8 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   void Unblock(std::string error);
   // Unblocks the client if it may no longer run the command.
   void CheckRights(Authority* authority);
-  // The client is about to go, so nothing is to be taken for it any more.
+  // The client is about to go, so nothing is to be taken for it any more. What a pop in flight
+  // takes is put back (server/api/redis/programs/resp_put_back.h).
   void GiveUp();
 
  private:
@@ -56,6 +57,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
   void Taken(size_t source, wire::ClientReply reply);
+  void PutBack(const wire::ClientReply& reply);
   void End(const wire::ClientReply& reply);
   void CancelWaits();
 

@@ -745,6 +745,23 @@ TEST_F(ExecutorTest, APopThatIsInFlightWhenLoadBeginsGetsFiveDeadlinesToo) {
   EXPECT_EQ(bench_.Reply(ticket)->error->code, Code::kUnknownOutcome);
 }
 
+TEST_F(ExecutorTest, AJobIsPutBackAlthoughTheFirstTryIsRefused) {
+  program_ = [this](const ProgramInput& input) {
+    Call(input, "todo", {"LPUSH", "job"});
+    return ProgramOutput{.reply = "done"};
+  };
+  const uint64_t ticket = 1000;
+  bench_.node().PutBack(bench_.now(), ticket, Program());
+  // No replica answers its read.
+  for (int second = 0; second < 5; ++second) bench_.Advance(std::chrono::seconds(1));
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  for (int second = 0; second < 3; ++second) {
+    Settle();
+    bench_.Advance(std::chrono::seconds(1));
+  }
+  EXPECT_EQ(ValuesOf("todo"), Values{"job"});
+}
+
 class LaggingDiskTest : public ExecutorTest {
  protected:
   static constexpr uint64_t kPop = 1000;
@@ -759,14 +776,15 @@ class LaggingDiskTest : public ExecutorTest {
     ASSERT_TRUE(bench_.HasSent<wire::WriteRequest>(peers_[0]));
   }
   // Returns whether the pop still waits. The first `lagging` peers report a lagging disk.
-  bool WaitsAfter(int seconds, size_t lagging, const wire::Candidacy& candidacy = {}) {
+  bool WaitsAfter(int seconds, size_t lagging, const wire::Candidacy& candidacy = {},
+                  Duration sync = {}) {
     for (int second = 0; second < seconds; ++second) {
       for (const NodeId peer : std::span(peers_).first(lagging)) {
         bench_.Receive(peer, wire::LeaderNotice{.op = UINT32_MAX,
                                                 .life = 1,
                                                 .fitness = wire::Fitness::kFit,
                                                 .reports = {{.node = peer, .candidacy = candidacy}},
-                                                .times = {.sync_lags = true}});
+                                                .times = {.sync = sync, .sync_lags = true}});
       }
       bench_.Advance(std::chrono::seconds(1));
     }
@@ -792,10 +810,11 @@ TEST_F(LaggingDiskTest, UnderLoadAPlainWriteOutlastsAStallToo) {
   EXPECT_EQ(bench_.Reply(push), nullptr);
 }
 
-TEST_F(LaggingDiskTest, SyncsThatClientsWouldNotWaitForExtendNoDeadline) {
+TEST_F(LaggingDiskTest, APopOutlastsSyncsThatEachTakeLongerThanItsDeadline) {
   bench_.node().NoteStore(
-      {.syncing_for = std::chrono::milliseconds(500), .last_sync = std::chrono::seconds(3)});
-  EXPECT_FALSE(WaitsAfter(3, 0));
+      {.syncing_for = std::chrono::seconds(3), .last_sync = std::chrono::seconds(4)});
+  EXPECT_TRUE(WaitsAfter(20, 2));
+  EXPECT_EQ(Job(), "job");
 }
 
 TEST_F(LaggingDiskTest, APopOutlastsTheLagOfAnotherNode) {
@@ -808,16 +827,10 @@ TEST_F(LaggingDiskTest, TheDeadlineRunsAgainWhenTheNoticesEnd) {
   EXPECT_FALSE(WaitsAfter(5, 0));
 }
 
-TEST_F(LaggingDiskTest, AFailedStoreExtendsNoDeadline) {
-  EXPECT_FALSE(WaitsAfter(3, 2, {.store_failed = true}));
-}
-
-TEST_F(LaggingDiskTest, OneNodeThatIsKnownToBeSlowExtendsNoDeadline) {
-  EXPECT_FALSE(WaitsAfter(3, 1, {.penalty = wire::Penalty::kSlow}));
-}
-
-TEST_F(LaggingDiskTest, APopWaitsForTwoNodesThatAreKnownToBeSlow) {
-  EXPECT_TRUE(WaitsAfter(20, 2, {.penalty = wire::Penalty::kSlow}));
+TEST_F(LaggingDiskTest, APopWaitsForANodeWithAPenaltyUntilItsSyncSurelyHangs) {
+  const wire::Candidacy failed{.penalty = wire::Penalty::kSlow, .store_failed = true};
+  EXPECT_TRUE(WaitsAfter(20, 1, failed, std::chrono::seconds(4)));
+  EXPECT_FALSE(WaitsAfter(3, 1, failed, std::chrono::seconds(5)));
 }
 
 class GrowthGateTest : public ExecutorTest {

@@ -33,6 +33,7 @@ class FakeFront final : public Front {
   void Submit(wire::ClientRequest&& request, Done done) override;
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override;
   void Unblock(uint64_t ticket) override { unblocked_.push_back(ticket); }
+  void PutBack(wire::ClientRequest request) override { requests_.push_back(std::move(request)); }
   bool HasWaited(uint64_t ticket) override { return blocked_.at(ticket).has_waited; }
   // No Redis command lists keys by way of the front.
   void ListKeys(wire::KeyListRequest, Listed) override { CHECK(false); }

@@ -1,6 +1,6 @@
 // Clients push elements to one list and others wait for them with BLPOP, in a run without faults.
 // Each element reaches one client or stays in the list, none stays there while a client waits, and
-// the client that has waited longest is served first.
+// the client that has waited longest is served first. Some clients hang up before their reply.
 #include <algorithm>
 #include <chrono>
 #include <deque>
@@ -55,6 +55,7 @@ class QueueJudge final : public RedisJudge {
     VirtualTime asked_at;
     VirtualTime ended_at = {};
     std::string element = {};  // empty: none
+    RedisClients::ConnectionId connection = {};
   };
 
   void SendPush() {
@@ -63,18 +64,30 @@ class QueueJudge final : public RedisJudge {
     push->asked_at = context_.now();
     context_.Ask({{"RPUSH", "queue", element}}, [this, push](const RedisClients::Replies& replies) {
       if (replies[0].done()) push->done_at = context_.now();
+      if (pushes_.size() % 4 == 0) HangUpFirstInLine();
     });
+  }
+
+  // Right after a push, that client's pop is likely to be in flight.
+  void HangUpFirstInLine() {
+    const auto first = std::ranges::find_if(
+        pops_, [&](const Pop& pop) { return context_.clients().Awaits(pop.connection); });
+    if (first == pops_.end()) return;
+    context_.clients().Close(first->connection);
+    first->ended_at = context_.now();
   }
 
   void SendPop() {
     const std::string timeout = fmt::format("{}.5", random_.Below(5));
     Pop* const pop = &pops_.emplace_back(Pop{.asked_at = context_.now()});
-    context_.Ask({{"BLPOP", "queue", timeout}}, [this, pop](const RedisClients::Replies& replies) {
+    const auto take = [this, pop](const RedisClients::Replies& replies) {
       pop->ended_at = context_.now();
       if (const auto texts = replies.back().value.Texts(); !texts.empty()) {
         pop->element = texts.back();
       }
-    });
+    };
+    pop->connection = context_.clients().Ask(context_.DrawNode(), context_.plan().redis->database,
+                                             {{"BLPOP", "queue", timeout}}, take);
   }
 
   void CheckWaits(const std::string& element, const Push& push, const Pop* taker) {

@@ -103,6 +103,67 @@ TEST_F(RespBlockingTest, NothingIsTakenForAClientThatIsGone) {
   front_.AnswerBlocked(1, {.waiting = wire::Waiting::kOver});
 }
 
+class RespPutBackTest : public RespBlockingTest {
+ protected:
+  // The command that the node sends if a client hangs up before it gets the reply to its pop.
+  std::string PutBackAfter(const std::string& pop, const std::string& reply) {
+    FakeConnection connection(&front_, {.clients = &clients_});
+    Send(&connection, "SELECT 1\r\n" + pop + "\r\n");
+    connection.Leave();
+    const size_t before = front_.requests().size();
+    front_.AnswerBlocked(front_.blocked().begin()->first, {.result = reply});
+    return front_.requests().size() == before ? "none" : LastCommand();
+  }
+  std::string LastCommand() {
+    const auto& edit = std::get<wire::EditAction>(front_.requests().back().action);
+    const auto program = RespProgram::Unpack((*UnpackWords(edit.words))[1]);
+    const auto words = UnpackWords(program->commands.at(0));
+    std::string text;
+    for (const std::string_view word : *words) text.append(text.empty() ? "" : " ").append(word);
+    return text;
+  }
+};
+
+TEST_F(RespPutBackTest, ElementsReturnToTheirEndOfTheListInTheirOrder) {
+  EXPECT_EQ(PutBackAfter("BLPOP a b 0", "*2\r\n$1\r\nb\r\n$4\r\n*\r\n,\r\n"), "LPUSH b *\r\n,");
+  EXPECT_EQ(PutBackAfter("brpop a 0", "*2\r\n$1\r\na\r\n$0\r\n\r\n"), "RPUSH a ");
+  const std::string two = "*2\r\n$1\r\na\r\n*2\r\n$1\r\nx\r\n$1\r\ny\r\n";
+  EXPECT_EQ(PutBackAfter("BLMPOP 0 2 a right left COUNT 2", two), "LPUSH a y x");
+  EXPECT_EQ(PutBackAfter("BLMPOP 0 2 a LEFT RIGHT COUNT 2", two), "RPUSH a y x");
+}
+
+TEST_F(RespPutBackTest, MembersReturnWithTheirScoresInBothProtocols) {
+  EXPECT_EQ(PutBackAfter("BZPOPMIN a 0", "*3\r\n$1\r\na\r\n$1\r\nx\r\n$3\r\n1.5\r\n"),
+            "ZADD a NX 1.5 x");
+  EXPECT_EQ(PutBackAfter("BZMPOP 0 1 a MAX COUNT 2",
+                         "*2\r\n$1\r\na\r\n*2\r\n*2\r\n$1\r\nx\r\n,inf\r\n*2\r\n$1\r\ny\r\n,2\r\n"),
+            "ZADD a NX 2 y inf x");
+}
+
+TEST_F(RespPutBackTest, NothingReturnsThatWasNotRemoved) {
+  EXPECT_EQ(PutBackAfter("BLMOVE a b LEFT LEFT 0", "$1\r\nx\r\n"), "none");
+  EXPECT_EQ(PutBackAfter("XREAD BLOCK 0 STREAMS a 0", "*1\r\n*2\r\n$1\r\na\r\n*0\r\n"), "none");
+  EXPECT_EQ(PutBackAfter("BLPOP a 0", "-WRONGTYPE no list\r\n"), "none");
+  EXPECT_EQ(PutBackAfter("BLPOP a 0", ""), "none");
+}
+
+TEST_F(RespPutBackTest, WithKeysInSeveralSlotsATakenElementReturnsAndAPeekedOneDoesNot) {
+  const std::string reply = "*2\r\n$1\r\na\r\n$1\r\nx\r\n";
+  front_.AnswerNext({.result = reply});
+  connection_.Receive("BLPOP a b 0\r\n");
+  connection_.Turn();
+  connection_.Leave();
+  front_.Drain();
+  EXPECT_EQ(LastCommand(), "LPUSH a x");
+
+  for (int key = 0; key < 2; ++key) front_.AnswerNext({.result = "*-1\r\n"});
+  Send(&other_, "BLPOP a b 0\r\n");
+  other_.Leave();
+  const size_t before = front_.requests().size();
+  front_.AnswerBlocked(1, {.result = reply});
+  EXPECT_EQ(front_.requests().size(), before);
+}
+
 TEST_F(RespBlockingTest, ItsTimeIsOverWithoutAnArray) {
   Send("BRPOPLPUSH a a 1\r\n");
   front_.AnswerBlocked(1, {.waiting = wire::Waiting::kOver});
