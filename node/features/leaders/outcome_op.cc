@@ -79,7 +79,8 @@ bool OutcomeOp::OnPeerDown(OpContext& context, PeerIndex peer) {
 
 bool OutcomeOp::MayChange(const OpContext& context, const Witness& witness) const {
   const Duration waited = context.now.monotonic - begun_at_;
-  if (waited >= context.options.deadline_default) return false;
+  const MonotonicTime deadline = begun_at_ + context.options.deadline_default;
+  if (context.now.monotonic >= context.DeadlineOf(lost_.write.origin, deadline)) return false;
   return witness.is_asked || witness.finding == Finding::kStoring ||
          (witness.finding == Finding::kConnected && request_.life != 0 && waited < kClosesWithin);
 }
@@ -200,7 +201,7 @@ bool ServedOutcome::Copied(OpContext& context, PeerIndex peer, bool durable) {
   return copying_to_.empty() && Reply(context, Finding::kUnknown);
 }
 
-bool ServedOutcome::OnTick(OpContext& context) { return context.now.monotonic >= deadline_; }
+bool ServedOutcome::OnTick(OpContext& context) { return context.IsPast(deadline_); }
 
 bool ServedOutcome::Reply(OpContext& context, Finding finding) {
   PostOutcomeMessage(
