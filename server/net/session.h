@@ -38,6 +38,9 @@ class Outlet {
   // Call when a reply was appended outside Consume, or when Consume could go on now with bytes it
   // left behind.
   virtual void Wake() = 0;
+  // Whether the connection has ended, or the client has closed its half. A client that has done that
+  // may still read, but mostly it has gone. Costs a system call.
+  virtual bool HasHungUp() { return false; }
   // That were appended and have not left this process.
   virtual size_t unsent_bytes() const { return 0; }
   // That have arrived, perhaps only in the kernel, and that the session has not taken. With TLS it

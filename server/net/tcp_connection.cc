@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -408,6 +409,12 @@ void TcpConnection::DropOutput() {
 }
 
 size_t TcpConnection::UnreadBytes() { return input_.size() + KernelUnreadBytes(&socket_); }
+
+bool TcpConnection::HasHungUp() {
+  // Only the kernel knows while nothing is read, as when the node stops.
+  pollfd asked{.fd = DescriptorOfSocket(&socket_), .events = POLLRDHUP, .revents = 0};
+  return closed() || input_ended_ || poll(&asked, 1, 0) > 0;
+}
 
 void TcpConnection::OnEnd() {
   input_ended_ = true;

@@ -188,6 +188,7 @@ class TcpConnection final : public Outlet {
   void CloseAfterFlush() override;
   void Evict(std::string_view reason) override;
   void Wake() override;
+  bool HasHungUp() override;
   bool crowded() const override { return shared_->crowded(); }
   size_t UnreadBytes() override;
   bool behind() const override;

@@ -539,13 +539,14 @@ void Shard::PutBack(wire::ClientRequest request) {
   AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
   // A restore replaces what the key holds.
   if (!buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys)) return;
-  const uint64_t ticket = NewBareTicket([this](wire::ClientReply&& reply) {
+  const auto warn = [this, bucket = request.bucket](const wire::ClientReply& reply) {
     if (!reply.error) return;
     log_.Log(clock(), "put back", LogLevel::kWarning,
-             "a job may be lost, because the client of its blocking pop has hung up and the job "
-             "could not be put back: " +
-                 reply.error->text);
-  });
+             fmt::format("a queue in {} may have lost a job, because its worker hung up during a "
+                         "pop and the job could not be put back ({}): check for unfinished jobs",
+                         bucket, CodeName(reply.error->code)));
+  };
+  const uint64_t ticket = NewBareTicket(warn);
   awaited_keys_.emplace(ticket, std::move(awaited));
   node_.PutBack(host_.now(), ticket, std::move(request));
 }

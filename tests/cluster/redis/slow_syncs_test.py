@@ -1,7 +1,8 @@
-"""No job is lost while the syncs of all nodes take longer than a deadline."""
+"""No job is lost while its pop waits for syncs, even if those take longer than a deadline or its worker hangs up."""
 
 import contextlib
 import shutil
+import socket
 import unittest
 
 import harness
@@ -9,13 +10,14 @@ from hanging_syncs import prepare_hanging_syncs
 
 PORTS = (harness.RESP, harness.STANDALONE)
 JOBS = 20
+RACES = 400
 
 
 @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
 class SlowSyncsTest(unittest.TestCase):
     def setUp(self):
         flags = ("--standalone-port", str(harness.STANDALONE))
-        self.cluster = self.enterContext(harness.Cluster(3, flags=flags, start=False))
+        self.cluster = self.enterContext(harness.Cluster(3, flags=flags, start=False, environment=harness.USERS_DEFAULTS))
         self.switch = prepare_hanging_syncs(self.cluster, *self.cluster.nodes, files="*.log")
         self.cluster.start()
         self.producers = [self.enterContext(self.cluster.nodes[2].resp(port)) for port in PORTS]
@@ -54,15 +56,44 @@ class SlowSyncsTest(unittest.TestCase):
             self.let_pass(0.5)
         self.assert_jobs_arrive(waiting)
 
-    def test_a_stopping_node_delivers_the_jobs_that_it_has_taken(self):
-        stopping = self.cluster.nodes[0]
-        workers = self.connect_workers([stopping])
+    def test_the_jobs_of_pipelined_pops_return(self):
+        gone, waiting = (self.connect_workers(self.cluster.nodes[:1]) for _ in range(2))
         with self.hanging_syncs():
-            for worker in workers:
+            for worker in gone:
+                worker.send_together([("SET", "heartbeat", 1), ("BLPOP", "queue", 0), ("BRPOP", "queue", 0)])
+                worker.close()
+            self.let_pass(0.5)
+            for worker in waiting:
+                worker.send("BLPOP", "queue", 0)
+        self.assert_jobs_arrive(waiting)
+
+    def test_a_job_is_delivered_or_returns_whenever_its_worker_hangs_up(self):
+        for producer, port in zip(self.producers, PORTS, strict=True):
+            producer.ask("RPUSH", "race", *range(RACES))
+            delivered = sum(self.pop_and_hang_up(self.cluster.nodes[race % 3], port, race % 40) for race in range(RACES))
+            harness.wait_until(lambda each=producer, left=RACES - delivered: each.ask("LLEN", "race") == left, "the other jobs")
+
+    @staticmethod
+    def pop_and_hang_up(node, port, pings):
+        """Returns whether the job has arrived. The pings move the hang-up through the time that a pop takes."""
+        with node.resp(port) as worker, node.resp(port) as other:
+            worker.send("BLPOP", "race", 0)
+            for _ in range(pings):
+                other.ask("PING")
+            worker.socket.shutdown(socket.SHUT_WR)
+            return worker.file.read() != b""
+
+    def test_a_stopping_node_delivers_or_returns_the_jobs_that_it_has_taken(self):
+        stopping = self.cluster.nodes[0]
+        gone, workers = (self.connect_workers([stopping]) for _ in range(2))
+        with self.hanging_syncs():
+            for worker in gone + workers:
                 worker.send("BLPOP", "queue", 0)
             self.let_pass(0.2)
             stopping.process.terminate()
-            self.let_pass(4)
+            self.let_pass(3.5)
+            for worker in gone:
+                worker.close()
         self.assert_jobs_arrive(workers)
 
 

@@ -53,7 +53,8 @@ class StalledStoresTest(unittest.TestCase):
     @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
     def test_pops_outlast_a_stall(self):
         flags = ("--memory-limit", "128MiB", "--standalone-port", str(harness.STANDALONE))
-        with harness.Cluster(3, flags=flags, start=False) as cluster, contextlib.ExitStack() as stack:
+        with contextlib.ExitStack() as stack:
+            cluster = stack.enter_context(harness.Cluster(3, flags=flags, start=False, environment=harness.USERS_DEFAULTS))
             switch = prepare_hanging_syncs(cluster, *cluster.nodes, files="*.sst")
             cluster.start()
             workers = [Worker(stack.enter_context(node.resp(port)), f"{node.name}:{port}:{command}".encode(), command)

@@ -398,16 +398,39 @@ bool RespPipeline::MaySend(size_t reads) {
          outlet_->MayStart(reads);
 }
 
-void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
+void RespPipeline::SendInOrder(uint64_t place, wire::ClientRequest&& request, Front::Done done) {
   const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
   if (node::IsReadRun(request)) request.connection = client_->id;
   if (request.IsWrite()) writes_.NoteRequest(request.bucket, request.key);
-  front_->Submit(std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
-    RespPipeline* const pipeline = *anchor;
-    if (pipeline == nullptr || pipeline->closed_) return;
-    pipeline->order_->OnReply(place, std::move(reply));
-    pipeline->Continue();
+  front_->Submit(std::move(request), std::move(done));
+}
+
+void RespPipeline::TakeOrderedReply(uint64_t place, wire::ClientReply&& reply) {
+  if (closed_) return;
+  order_->OnReply(place, std::move(reply));
+  Continue();
+}
+
+void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
+  SendInOrder(place, std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
+    if (RespPipeline* const pipeline = *anchor) pipeline->TakeOrderedReply(place, std::move(reply));
   });
+}
+
+void RespPipeline::SendWithPops(uint64_t place, wire::ClientRequest&& batch,
+                                std::vector<RespBatchedPop> pops) {
+  auto done = [anchor = anchor_, front = front_, place,
+               own = std::move(pops)](wire::ClientReply&& reply) {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr) {
+      RespPutBack(front, own, reply.result);
+    } else if (pipeline->HasLostClient() && RespPutBack(front, own, reply.result)) {
+      pipeline->Close();
+    } else {
+      pipeline->TakeOrderedReply(place, std::move(reply));
+    }
+  };
+  SendInOrder(place, std::move(batch), std::move(done));
 }
 
 uint64_t RespPipeline::NewBatchId() {

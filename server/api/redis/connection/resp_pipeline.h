@@ -72,6 +72,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   bool Awaits() const { return first_place_ != end_place_; }
   bool AwaitsWrite() const { return places_with_writes_ > first_place_; }
   bool closed() const { return closed_; }
+  // Whether a reply may reach nobody.
+  bool HasLostClient() { return closed_ || outlet_->HasHungUp(); }
   bool ending() const { return ending_; }  // since AnswerAndClose
   // Commands and replies that are held, and what is kept for those to come.
   size_t memory_bytes() const {
@@ -296,6 +298,9 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
 
+  void SendInOrder(uint64_t place, wire::ClientRequest&& request, Front::Done done);
+  void TakeOrderedReply(uint64_t place, wire::ClientReply&& reply);
+
   // RespLanes::Host.
   bool MaySubmit(size_t reads) override { return outlet_->MayStart(reads); }
   void Submit(uint64_t place, wire::ClientRequest&& request, RespLanes::Queue sent) override;
@@ -308,6 +313,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // RespOrder::Host.
   bool MaySend(size_t reads) override;
   void Send(uint64_t place, wire::ClientRequest&& request) override;
+  void SendWithPops(uint64_t place, wire::ClientRequest&& batch,
+                    std::vector<RespBatchedPop> pops) override;
   uint64_t NewBatchId() override;
   bool IsFirst(uint64_t place) const override { return place == first_place_; }
   void RunSteps(uint64_t place, RespOrderedProgram* program) override;

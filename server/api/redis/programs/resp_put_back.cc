@@ -1,13 +1,14 @@
 #include "server/api/redis/programs/resp_put_back.h"
 
-#include <cstddef>
-#include <span>
-#include <string>
+#include <ranges>
 #include <vector>
 
 #include "base/text/words.h"
-#include "model/types/reply.h"
+#include "model/types/structures/number.h"
+#include "server/api/front.h"
+#include "server/api/redis/programs/resp_batch.h"
 #include "server/api/redis/programs/resp_blocking.h"
+#include "server/api/redis/programs/resp_program.h"
 
 namespace eddy::server {
 
@@ -45,21 +46,33 @@ std::vector<std::string_view> OppositeOfPop(std::span<const std::string_view> po
 
 }  // namespace
 
-std::optional<wire::ClientRequest> RespPutBackOf(const RespProgram& pop, std::string_view reply) {
+bool RespPutBack(Front* front, const RespProgram& pop, std::string_view reply) {
   const auto words = UnpackWords(pop.commands.front());
   // A move answers with a single string.
   if (!words || FindRespCommand(*words)->NamesStreams() || !reply.starts_with('*') ||
       RespIsNull(reply)) {
-    return std::nullopt;
+    return false;
   }
   const std::vector<std::string_view> texts = TextsOfPopReply(reply);
   const std::string_view key = texts.front();
   std::vector<std::string_view> push = OppositeOfPop(*words, key);
   // Backwards, which restores a list's order, and puts each score before its member.
   push.insert(push.end(), texts.rbegin(), texts.rend() - 1);
-  return RespRequestOf(
-      {.database = pop.database, .user = pop.user, .from = pop.from, .commands = {PackWords(push)}},
-      {std::string(key)});
+  const RespProgram write{
+      .database = pop.database, .user = pop.user, .from = pop.from, .commands = {PackWords(push)}};
+  front->PutBack(RespRequestOf(write, {std::string(key)}));
+  return true;
+}
+
+bool RespPutBack(Front* front, std::span<const RespBatchedPop> pops, std::string_view reply) {
+  const std::vector<std::string_view> replies = RespRepliesInBatch(reply);
+  bool has_taken = false;
+  for (const auto& [index, part] : std::views::reverse(pops)) {
+    const auto program = RespProgram::Unpack(FirstWord(part));
+    if (program && index < replies.size())
+      has_taken |= RespPutBack(front, *program, replies[index]);
+  }
+  return has_taken;
 }
 
 }  // namespace eddy::server

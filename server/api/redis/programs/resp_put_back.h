@@ -7,16 +7,27 @@
 // still lose the pops that are in flight when the delay begins.
 #pragma once
 
-#include <optional>
+#include <cstddef>
+#include <span>
+#include <string>
 #include <string_view>
-
-#include "server/api/redis/programs/resp_program.h"
-#include "wire/client_message.h"
 
 namespace eddy::server {
 
-// The write that puts the elements of `reply` back where the program's one command has taken them.
-// Nullopt: it has taken none, or they are still stored, as after BLMOVE and XREADGROUP.
-std::optional<wire::ClientRequest> RespPutBackOf(const RespProgram& pop, std::string_view reply);
+class Front;
+struct RespProgram;
+
+// A blocking command in a batch (server/api/redis/programs/resp_batch.h).
+struct RespBatchedPop {
+  size_t index = 0;  // among the parts
+  std::string part;
+};
+
+// Puts the elements of `reply` back where the program's one command has taken them, and the client
+// must not get that reply. False: it has taken none, or they are still stored, as after BLMOVE and
+// XREADGROUP.
+bool RespPutBack(Front* front, const RespProgram& pop, std::string_view reply);
+// Likewise, with the reply of the whole batch.
+bool RespPutBack(Front* front, std::span<const RespBatchedPop> pops, std::string_view reply);
 
 }  // namespace eddy::server

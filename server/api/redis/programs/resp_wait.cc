@@ -157,7 +157,8 @@ void RespWait::Proceed() {
 void RespWait::Woken(size_t source, wire::ClientReply reply) {
   sources_[source].ticket.reset();
   // With keys apart, the wait has only peeked.
-  if (client_ == nullptr && !is_apart_) return PutBack(reply);
+  if (client_ == nullptr && !is_apart_) RespPutBack(&front_, program_, reply.result);
+  if (client_ == nullptr) return;
   // In a linearizable bucket each key has an order of its own, also beside another one.
   if (!is_apart_ && keys_.size() > 1 && reply.error && reply.error->code == Code::kUnsupported) {
     return GoApart();
@@ -176,7 +177,7 @@ void RespWait::Taken(size_t source, wire::ClientReply reply) {
   if (client_ != nullptr) {
     NoteWriteOfWait(*client_, reply);
   } else {
-    PutBack(reply);
+    RespPutBack(&front_, program_, reply.result);
   }
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.emplace(source, std::move(reply.result));
@@ -187,10 +188,6 @@ void RespWait::Taken(size_t source, wire::ClientReply reply) {
   Proceed();
 }
 
-void RespWait::PutBack(const wire::ClientReply& reply) {
-  if (auto write = RespPutBackOf(program_, reply.result)) front_.PutBack(*std::move(write));
-}
-
 void RespWait::End(const wire::ClientReply& reply) {
   RespClient* const client = std::exchange(client_, nullptr);
   client->waits.reset();
@@ -198,6 +195,10 @@ void RespWait::End(const wire::ClientReply& reply) {
   const bool over = reply.waiting == wire::Waiting::kOver;
   // This node is stopping: clients go elsewhere when a connection ends.
   if (over && reply.error) return client->pipeline->Close();
+  // A connection that has ended lasts until the end of the loop's turn, or until its client closes.
+  if (!over && client->pipeline->HasLostClient() && RespPutBack(&front_, program_, reply.result)) {
+    return client->pipeline->Close();
+  }
   if (!over && !is_apart_) NoteWriteOfWait(*client, reply);
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && IsStarting(front_.Status());

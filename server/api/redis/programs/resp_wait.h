@@ -57,7 +57,6 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
   void Taken(size_t source, wire::ClientReply reply);
-  void PutBack(const wire::ClientReply& reply);
   void End(const wire::ClientReply& reply);
   void CancelWaits();
 

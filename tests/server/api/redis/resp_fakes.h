@@ -124,6 +124,7 @@ class FakeConnection final : public Outlet {
   void Wake() override { woken_ = true; }
   size_t UnreadBytes() override { return input_.size() + bytes_in_kernel; }
   bool crowded() const override { return memory_is_short; }
+  bool HasHungUp() override { return input_has_ended; }
   void Hold(size_t bytes) override { held = bytes; }
 
   void Receive(std::string_view bytes) {
@@ -153,6 +154,7 @@ class FakeConnection final : public Outlet {
 
   size_t bytes_in_kernel = 0;
   bool memory_is_short = false;
+  bool input_has_ended = false;
   size_t held = 0;  // as the session says
 
  private:

@@ -140,6 +140,22 @@ TEST_F(RespPutBackTest, MembersReturnWithTheirScoresInBothProtocols) {
             "ZADD a NX 2 y inf x");
 }
 
+TEST_F(RespPutBackTest, AnElementReturnsWhileTheConnectionIsStillClosing) {
+  const std::string reply = "*2\r\n$1\r\na\r\n$1\r\nx\r\n";
+  Send("BLPOP a 0\r\n");
+  connection_.input_has_ended = true;
+  front_.AnswerBlocked(1, {.result = reply});
+  EXPECT_EQ(LastCommand(), "LPUSH a x");
+  EXPECT_EQ(Send(""), "");
+  EXPECT_TRUE(connection_.closed());
+
+  FakeConnection killed(&front_, {.clients = &clients_});
+  Send(&killed, "BRPOP a 0\r\n");
+  EXPECT_EQ(Send(&other_, "CLIENT KILL ID 3\r\n"), ":1\r\n");
+  front_.AnswerBlocked(2, {.result = reply});
+  EXPECT_EQ(LastCommand(), "RPUSH a x");
+}
+
 TEST_F(RespPutBackTest, NothingReturnsThatWasNotRemoved) {
   EXPECT_EQ(PutBackAfter("BLMOVE a b LEFT LEFT 0", "$1\r\nx\r\n"), "none");
   EXPECT_EQ(PutBackAfter("XREAD BLOCK 0 STREAMS a 0", "*1\r\n*2\r\n$1\r\na\r\n*0\r\n"), "none");
