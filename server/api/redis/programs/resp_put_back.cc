@@ -9,6 +9,7 @@
 #include "server/api/redis/programs/resp_batch.h"
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_program.h"
+#include "server/api/redis/resp_access.h"
 
 namespace eddy::server {
 
@@ -69,8 +70,8 @@ bool RespPutBack(Front* front, std::span<const RespBatchedPop> pops, std::string
   bool has_taken = false;
   for (const auto& [index, part] : std::views::reverse(pops)) {
     const auto program = RespProgram::Unpack(FirstWord(part));
-    if (program && index < replies.size())
-      has_taken |= RespPutBack(front, *program, replies[index]);
+    if (!program || index >= replies.size()) continue;
+    has_taken |= RespPutBack(front, *program, replies[index]);
   }
   return has_taken;
 }
