@@ -38,8 +38,8 @@ class Outlet {
   // Call when a reply was appended outside Consume, or when Consume could go on now with bytes it
   // left behind.
   virtual void Wake() = 0;
-  // Whether the connection has ended, or the client has closed its half. A client that has done that
-  // may still read, but mostly it has gone. Costs a system call.
+  // Whether the connection has ended, or the client has closed its half. Such a client may still
+  // read, but mostly it has gone. Costs a system call.
   virtual bool HasHungUp() { return false; }
   // That were appended and have not left this process.
   virtual size_t unsent_bytes() const { return 0; }

@@ -64,9 +64,9 @@ class Leadership {
   bool HasFailedStore(PeerIndex peer) const;
   // nullopt: the member is not reached, or its store has failed.
   std::optional<NodeHealth::Peer> TimesOf(PeerIndex member) const;
-  // Whether writes may be waiting for a disk that lags, here or on one of `members`. A penalty makes
-  // no difference, because the node may still lead keys or complete a quorum. A sync counts until
-  // it surely hangs.
+  // Whether writes may be waiting for a disk that lags, here or on one of `members`. A penalty
+  // makes no difference, because the node may still lead keys or complete a quorum. A sync counts
+  // until it surely hangs.
   bool AwaitsDisks(MonotonicTime now, std::span<const PeerIndex> members) const;
   // All members reach each other, and their stores work.
   bool is_intact() const { return is_intact_; }
