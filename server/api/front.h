@@ -38,7 +38,7 @@ class Front {
   // Nobody waits for it any longer: `done` is called soon.
   virtual void Unblock(uint64_t ticket) = 0;
   // As node::Node::PutBack.
-  virtual void PutBack(wire::ClientRequest /*request*/) {}
+  virtual void PutBack(wire::ClientRequest request) = 0;
   // As node::Node::HasWaited.
   virtual bool HasWaited(uint64_t /*ticket*/) { return false; }
   // The error for the request that is being handled, if it has outlived its deadline in this node

@@ -536,17 +536,21 @@ uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, ReplyCallb
 }
 
 void Shard::PutBack(wire::ClientRequest request) {
-  AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
-  // A restore replaces what the key holds.
-  if (!buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys)) return;
-  const auto warn = [this, bucket = request.bucket](const wire::ClientReply& reply) {
-    if (!reply.error) return;
+  auto warn = [this, bucket = request.bucket](const wire::ClientReply& reply) {
+    if (!reply.error && !reply.result.starts_with('-')) return;
+    const std::string_view cause =
+        reply.error ? CodeName(reply.error->code)
+                    : std::string_view(reply.result).substr(1, reply.result.find(' ') - 1);
     log_.Log(clock(), "put back", LogLevel::kWarning,
              fmt::format("a queue in {} may have lost a job, because its worker hung up during a "
                          "pop and the job could not be put back ({}): check for unfinished jobs",
-                         bucket, CodeName(reply.error->code)));
+                         bucket, cause));
   };
-  const uint64_t ticket = NewBareTicket(warn);
+  AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
+  if (Status access = buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys); !access) {
+    return warn({.error = std::move(access.error())});
+  }
+  const uint64_t ticket = NewBareTicket(std::move(warn));
   awaited_keys_.emplace(ticket, std::move(awaited));
   node_.PutBack(host_.now(), ticket, std::move(request));
 }

@@ -23,6 +23,9 @@ class FakeFront final : public Front {
     return 0;
   }
   void Unblock(uint64_t) override {}
+  void PutBack(wire::ClientRequest request) override {
+    Submit(std::move(request), [](wire::ClientReply&&) {});
+  }
   void ListKeys(wire::KeyListRequest request, Listed listed) override {
     listing.emplace_back(std::move(request), std::move(listed));
   }

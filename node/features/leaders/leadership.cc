@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/inline_vector.h"
 #include "node/features/leaders/leader_choice.h"
+#include "node/routing/excused_time.h"
 
 namespace eddy::node {
 
@@ -438,7 +439,14 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
 
 bool Leadership::Advance(MonotonicTime now, std::span<const PeerIndex> members,
                          std::vector<wire::Send>* sends) {
-  while (!commands_.empty() && now >= commands_.front().deadline) End(first_ticket_);
+  if (!commands_.empty() && now >= commands_.front().deadline) {
+    const MonotonicTime past = AwaitsDisks(now, members) ? ExcusedTime::SurelyPast(now) : now;
+    while (!commands_.empty() && past >= commands_.front().deadline) End(first_ticket_);
+  }
+  // A successor would make these commands wait for an election too, which a stop may not outlast.
+  if (resignation_ && wanted_.fitness == wire::Fitness::kAbsent && AwaitsDisks(now, members)) {
+    resignation_->until = now + kHandoverMax;
+  }
   Announce(now);
   UpdateReport(members);
   bool owes = false;

@@ -12,8 +12,9 @@
 // every replica (node/features/leaders/leader_choice.h). It runs commands only while a majority
 // chooses it.
 //
-// Every wait ends after kHandoverMax, because a hung node must not block a key. A peer that has
-// announced nothing yet may be starting, and counts as absent. Part of the node, on its thread.
+// Every wait ends after kHandoverMax, because a hung node must not block a key. For a stopping node
+// that time begins when no disk lags any more. A peer that has announced nothing yet may be
+// starting, and counts as absent. Part of the node, on its thread.
 #pragma once
 
 #include <chrono>

@@ -46,12 +46,14 @@ class SlowSyncsTest(unittest.TestCase):
         harness.wait_until(lambda: all(producer.ask("LLEN", "queue") == left for producer in self.producers), f"{left} jobs")
 
     def test_waiting_workers_get_their_jobs_and_those_of_others_return(self):
-        gone, waiting = (self.connect_workers(self.cluster.nodes) for _ in range(2))
+        gone, polling, waiting = (self.connect_workers(self.cluster.nodes) for _ in range(3))
         with self.hanging_syncs():
             for worker in gone + waiting:
                 worker.send("BLPOP", "queue", 0)
+            for worker in polling:
+                worker.send("LPOP", "queue")
             self.let_pass(4)
-            for worker in gone:
+            for worker in gone + polling:
                 worker.close()
             self.let_pass(0.5)
         self.assert_jobs_arrive(waiting)
@@ -60,7 +62,7 @@ class SlowSyncsTest(unittest.TestCase):
         gone, waiting = (self.connect_workers(self.cluster.nodes[:1]) for _ in range(2))
         with self.hanging_syncs():
             for worker in gone:
-                worker.send_together([("SET", "heartbeat", 1), ("BLPOP", "queue", 0), ("BRPOP", "queue", 0)])
+                worker.send_together([("SET", "heartbeat", 1), ("BLPOP", "queue", 0), ("RPOP", "queue", 2)])
                 worker.close()
             self.let_pass(0.5)
             for worker in waiting:

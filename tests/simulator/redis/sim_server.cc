@@ -51,7 +51,7 @@ class SimServer::Connection final : public server::Outlet {
 
   // False: the connection has ended.
   bool Serve() {
-    if (socket_ == nullptr) return false;
+    if (socket_ == nullptr) return ServeWithoutClient();
     if (!closing_ && !server_.stopping_) {
       if (server_.setting_.bug == PlantedBug::kFailedWatchIgnored &&
           socket_->to_server.starts_with(EncodeRedisCommand({"MULTI"}))) {
@@ -65,7 +65,8 @@ class SimServer::Connection final : public server::Outlet {
   }
 
   std::string* out() override { return &output_; }
-  size_t UnreadBytes() override { return socket_->to_server.size(); }
+  bool HasHungUp() override { return socket_ == nullptr; }
+  size_t UnreadBytes() override { return socket_ == nullptr ? 0 : socket_->to_server.size(); }
   void CloseAfterFlush() override {
     closing_ = true;
     server_.Wake();
@@ -73,6 +74,14 @@ class SimServer::Connection final : public server::Outlet {
   void Wake() override { server_.Wake(); }
 
  private:
+  // As in eddyd, the commands that have begun still end, unless one of them blocks.
+  bool ServeWithoutClient() {
+    if (closing_ || !session_->awaiting()) return false;
+    session_->Consume({});
+    output_.clear();
+    return true;
+  }
+
   SimServer& server_;
   SimSocket* socket_;  // null: the client has hung up
   std::string output_;

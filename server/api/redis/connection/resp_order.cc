@@ -207,7 +207,6 @@ void RespOrder::SendBatch(size_t count) {
   batch.reserves = program.reserved_bytes.has_value();
   bool needs_room = !limits_->is_cache;
   size_t reply_bytes = 0;
-  std::vector<RespBatchedPop> pops;
   for (; count > 0; --count) {
     const Command& command = commands_[sent_++];
     batch.writes |= command.writes;
@@ -218,7 +217,6 @@ void RespOrder::SendBatch(size_t count) {
       needs_room = needs_room || node::MayGrow(command.request);
       continue;
     }
-    if (command.program->may_block) pops.push_back({program.parts.size(), command.program->part});
     program.parts.push_back(command.program->part);
     for (const std::string& key : command.program->keys) {
       if (key != kRespAnyKey) keys.emplace_back(key);
@@ -234,9 +232,7 @@ void RespOrder::SendBatch(size_t count) {
   batch.may_be_followed = batch.writes && reply_bytes <= storage::Outcomes::kCommandReplyBytesMax;
   wire::ClientRequest request = RespRequestOfViews(program, keys);
   if (!needs_room) node::ForbidGrowth(&request);
-  const uint64_t place = batches_.emplace_back(std::move(batch)).place;
-  if (pops.empty()) return host_.Send(place, std::move(request));
-  host_.SendWithPops(place, std::move(request), std::move(pops));
+  host_.Send(batches_.emplace_back(std::move(batch)).place, std::move(request));
 }
 
 // --- Replies

@@ -37,7 +37,6 @@
 #include "server/api/redis/connection/read_run_pacer.h"
 #include "server/api/redis/connection/resp_writer.h"
 #include "server/api/redis/programs/resp_batch.h"
-#include "server/api/redis/programs/resp_put_back.h"
 #include "server/api/redis/resp_command.h"
 #include "wire/client_message.h"
 
@@ -84,9 +83,6 @@ class RespOrder {
     virtual bool MaySend(size_t reads) = 0;
     // Its reply goes to OnReply, later.
     virtual void Send(uint64_t place, wire::ClientRequest&& request) = 0;
-    // Likewise, for a batch with blocking commands.
-    virtual void SendWithPops(uint64_t place, wire::ClientRequest&& batch,
-                              std::vector<RespBatchedPop> pops) = 0;
     // Not 0, and no other batch of this node has had it.
     virtual uint64_t NewBatchId() = 0;
     // Whether the replies before this place have left.

@@ -1,6 +1,7 @@
 #include "server/api/redis/connection/resp_pipeline.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -398,39 +399,16 @@ bool RespPipeline::MaySend(size_t reads) {
          outlet_->MayStart(reads);
 }
 
-void RespPipeline::SendInOrder(uint64_t place, wire::ClientRequest&& request, Front::Done done) {
+void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
   const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
   if (node::IsReadRun(request)) request.connection = client_->id;
   if (request.IsWrite()) writes_.NoteRequest(request.bucket, request.key);
-  front_->Submit(std::move(request), std::move(done));
-}
-
-void RespPipeline::TakeOrderedReply(uint64_t place, wire::ClientReply&& reply) {
-  if (closed_) return;
-  order_->OnReply(place, std::move(reply));
-  Continue();
-}
-
-void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
-  SendInOrder(place, std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
-    if (RespPipeline* const pipeline = *anchor) pipeline->TakeOrderedReply(place, std::move(reply));
-  });
-}
-
-void RespPipeline::SendWithPops(uint64_t place, wire::ClientRequest&& batch,
-                                std::vector<RespBatchedPop> pops) {
-  auto done = [anchor = anchor_, front = front_, place,
-               own = std::move(pops)](wire::ClientReply&& reply) {
+  front_->Submit(std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
     RespPipeline* const pipeline = *anchor;
-    if (pipeline == nullptr) {
-      RespPutBack(front, own, reply.result);
-    } else if (pipeline->HasLostClient() && RespPutBack(front, own, reply.result)) {
-      pipeline->Close();
-    } else {
-      pipeline->TakeOrderedReply(place, std::move(reply));
-    }
-  };
-  SendInOrder(place, std::move(batch), std::move(done));
+    if (pipeline == nullptr || pipeline->closed_) return;
+    pipeline->order_->OnReply(place, std::move(reply));
+    pipeline->Continue();
+  });
 }
 
 uint64_t RespPipeline::NewBatchId() {
@@ -580,6 +558,12 @@ void RespPipeline::TakeTime(const RespCommand& command, std::span<const std::str
   RespTimes::Sketch(command, words, &place.sketch);
 }
 
+void RespPipeline::NotePop(RespPop pop, uint64_t places) {
+  if (end_place_ <= std::max(places, first_place_) || silent_) return;
+  PlaceAt(end_place_ - 1).pop =
+      std::make_unique<PendingPop>(PendingPop{std::move(pop), front_->now().monotonic});
+}
+
 void RespPipeline::Complete(Place* place) {
   if (place->command == nullptr) return;
   const RespCommand& command = *std::exchange(place->command, nullptr);
@@ -658,6 +642,17 @@ bool RespPipeline::ErrorAwaitsWrites(const Place& first) const {
          RespInvitesRetry("-" + first.error);
 }
 
+void RespPipeline::PutBackIfAbandoned(const Place& place, size_t start) {
+  // A client that hangs up sooner has not timed out. It wants no reply, or has only closed its half.
+  constexpr Duration kLateAfter = std::chrono::milliseconds(250);
+  if (front_->now().monotonic < place.pop->since + kLateAfter || !outlet_->HasHungUp()) return;
+  std::string& out = *outlet_->out();
+  if (!RespPutBack(front_, place.pop->pop, std::string_view(out).substr(start))) return;
+  out.resize(start);
+  RespWriter(&out, place.version)
+      .Error("ERR nothing popped: the client hung up before the reply; keep the connection open");
+}
+
 void RespPipeline::Review(Place* place, size_t start) {
   std::string& out = *outlet_->out();
   const std::string_view reply = std::string_view(out).substr(start);
@@ -682,6 +677,7 @@ bool RespPipeline::Flush() {
     Place& place = PlaceAt(first_place_++);
     const size_t start = outlet_->out()->size();
     Render(&place);
+    if (place.pop != nullptr) PutBackIfAbandoned(place, start);
     Review(&place, start);
     if (!pushed_.empty() && pushed_.begin()->first == first_place_) {
       outlet_->out()->append(pushed_.extract(pushed_.begin()).mapped());

@@ -30,6 +30,7 @@
 #include "server/api/redis/connection/resp_lanes.h"
 #include "server/api/redis/connection/resp_order.h"
 #include "server/api/redis/connection/resp_writer.h"
+#include "server/api/redis/programs/resp_put_back.h"
 #include "server/api/redis/resp_command.h"
 #include "server/net/input_age.h"
 #include "server/net/session.h"
@@ -217,7 +218,15 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   void TakeTime(const RespCommand& command, std::span<const std::string_view> words,
                 uint64_t places);
 
+  // Likewise, for a pop. If its client has hung up when a late reply is due, the elements are put
+  // back, and the reply becomes an error.
+  void NotePop(RespPop pop, uint64_t places);
+
  private:
+  struct PendingPop {
+    RespPop pop;
+    MonotonicTime since;
+  };
   struct Place {
     RespGather gather = RespGather::kOne;
     RespVersion version = RespVersion::k2;
@@ -246,6 +255,7 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;
     std::string sketch;  // of its words (server/api/redis/resp_times.h)
+    std::unique_ptr<PendingPop> pop;
 
     // In a batch or a run, GET and SET answer like any other command.
     void TakeResultOfPart() {
@@ -286,6 +296,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // Whether its error stays until that is known. If those writes are refused too, as by a node that
   // is starting, the client may retry them all.
   bool ErrorAwaitsWrites(const Place& first) const;
+  // For a pop whose reply the output holds from `start` on.
+  void PutBackIfAbandoned(const Place& place, size_t start);
   // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
   void Review(Place* place, size_t start);
   // False once the connection closes: touch nothing after that.
@@ -297,9 +309,6 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   uint64_t PlacesBeforePush();
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
-
-  void SendInOrder(uint64_t place, wire::ClientRequest&& request, Front::Done done);
-  void TakeOrderedReply(uint64_t place, wire::ClientReply&& reply);
 
   // RespLanes::Host.
   bool MaySubmit(size_t reads) override { return outlet_->MayStart(reads); }
@@ -313,8 +322,6 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // RespOrder::Host.
   bool MaySend(size_t reads) override;
   void Send(uint64_t place, wire::ClientRequest&& request) override;
-  void SendWithPops(uint64_t place, wire::ClientRequest&& batch,
-                    std::vector<RespBatchedPop> pops) override;
   uint64_t NewBatchId() override;
   bool IsFirst(uint64_t place) const override { return place == first_place_; }
   void RunSteps(uint64_t place, RespOrderedProgram* program) override;

@@ -8,9 +8,11 @@
 
 #include <fmt/format.h>
 
+#include "base/text/words.h"
 #include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_program.h"
+#include "server/api/redis/programs/resp_put_back.h"
 #include "server/api/redis/programs/resp_transaction.h"
 #include "server/api/redis/programs/resp_wait.h"
 #include "server/api/redis/resp_access.h"
@@ -364,6 +366,7 @@ class RespSession final : public Session {
         pipeline_.SetSlotOfSteps(slot_of_exec ? *slot_of_exec : SlotOfCommand(*command, words));
       }
       pipeline_.TakeTime(*command, words, places);
+      if (RespIsPop(*command)) pipeline_.NotePop({client_.database, PackWords(words)}, places);
     }
     if (!clients_->tracking().empty()) clients_->tracking().Note(call);
     state_share_.Set(StateBytes());

@@ -83,6 +83,7 @@ class RespProgramDoor final : public Front, public Outlet {
   // Nothing in a program waits.
   uint64_t Block(wire::ClientRequest, Duration, Done) override { return 0; }
   void Unblock(uint64_t) override {}
+  void PutBack(wire::ClientRequest) override {}
   void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
   void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
   void Publish(wire::Publication publication) override {

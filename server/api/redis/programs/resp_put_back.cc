@@ -1,12 +1,14 @@
 #include "server/api/redis/programs/resp_put_back.h"
 
-#include <ranges>
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <span>
 #include <vector>
 
 #include "base/text/words.h"
 #include "model/types/structures/number.h"
 #include "server/api/front.h"
-#include "server/api/redis/programs/resp_batch.h"
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/resp_access.h"
@@ -15,7 +17,7 @@ namespace eddy::server {
 
 namespace {
 
-// The strings and scores in a reply that consists of nothing else but arrays.
+// The strings and scores in a reply that consists of nothing else but arrays and sets.
 std::vector<std::string_view> TextsOfPopReply(std::string_view reply) {
   constexpr std::string_view kLineEnd = "\r\n";
   std::vector<std::string_view> texts;
@@ -34,46 +36,51 @@ std::vector<std::string_view> TextsOfPopReply(std::string_view reply) {
 }
 
 // The words before the elements.
-std::vector<std::string_view> OppositeOfPop(std::span<const std::string_view> pop,
+std::vector<std::string_view> OppositeOfPop(const RespCommand& command,
+                                            std::span<const std::string_view> words,
                                             std::string_view key) {
-  const RespCommand& command = *FindRespCommand(pop);
+  if (command.name == "SPOP") return {"SADD", key};
   // NX, because a member that was added again meanwhile has the newer score.
-  if (command.name.starts_with("BZ")) return {"ZADD", key, "NX"};
-  const bool is_left = command.name == "BLMPOP"
-                           ? WordIs(pop[3 + RespKeysOf(command, pop).size()], "LEFT")
-                           : command.name == "BLPOP";
+  if (command.name.contains('Z')) return {"ZADD", key, "NX"};
+  bool is_left = command.name.ends_with("LPOP");
+  if (command.name.ends_with("MPOP")) {
+    const auto keys_at = static_cast<size_t>(command.keys_counted_at) + 1;
+    is_left = WordIs(words[keys_at + RespKeysOf(command, words).size()], "LEFT");
+  }
   return {is_left ? "LPUSH" : "RPUSH", key};
 }
 
 }  // namespace
 
-bool RespPutBack(Front* front, const RespProgram& pop, std::string_view reply) {
-  const auto words = UnpackWords(pop.commands.front());
-  // A move answers with a single string.
-  if (!words || FindRespCommand(*words)->NamesStreams() || !reply.starts_with('*') ||
-      RespIsNull(reply)) {
-    return false;
-  }
-  const std::vector<std::string_view> texts = TextsOfPopReply(reply);
-  const std::string_view key = texts.front();
-  std::vector<std::string_view> push = OppositeOfPop(*words, key);
-  // Backwards, which restores a list's order, and puts each score before its member.
-  push.insert(push.end(), texts.rbegin(), texts.rend() - 1);
-  const RespProgram write{
-      .database = pop.database, .user = pop.user, .from = pop.from, .commands = {PackWords(push)}};
-  front->PutBack(RespRequestOf(write, {std::string(key)}));
-  return true;
+bool RespIsPop(const RespCommand& command) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"BLMPOP", "BLPOP", "BRPOP", "BZMPOP", "BZPOPMAX", "BZPOPMIN", "LMPOP", "LPOP", "RPOP",
+       "SPOP", "ZMPOP", "ZPOPMAX", "ZPOPMIN"});
+  // Every command asks, and few have both flags.
+  constexpr uint32_t kFlags = RespCommand::kWrite | RespCommand::kShows;
+  return (command.flags & kFlags) == kFlags && std::ranges::binary_search(kNames, command.name);
 }
 
-bool RespPutBack(Front* front, std::span<const RespBatchedPop> pops, std::string_view reply) {
-  const std::vector<std::string_view> replies = RespRepliesInBatch(reply);
-  bool has_taken = false;
-  for (const auto& [index, part] : std::views::reverse(pops)) {
-    const auto program = RespProgram::Unpack(FirstWord(part));
-    if (!program || index >= replies.size()) continue;
-    has_taken |= RespPutBack(front, *program, replies[index]);
+bool RespPutBack(Front* front, const RespPop& pop, std::string_view reply) {
+  const auto words = UnpackWords(pop.words);
+  if (!words || reply.empty() || reply.starts_with('-') || RespIsNull(reply)) return false;
+  const RespCommand& command = *FindRespCommand(*words);
+  if (!RespIsPop(command)) return false;
+  std::vector<std::string_view> texts = TextsOfPopReply(reply);
+  // A command that takes several keys begins its reply with the one that it has used.
+  if (!command.name.starts_with('B') && !command.name.ends_with("MPOP")) {
+    texts.insert(texts.begin(), (*words)[1]);
   }
-  return has_taken;
+  if (texts.size() < 2) return false;
+  const std::string_view key = texts.front();
+  std::vector<std::string_view> push = OppositeOfPop(command, *words, key);
+  // Backwards, which restores a list's order, and puts each score before its member.
+  push.insert(push.end(), texts.rbegin(), texts.rend() - 1);
+  RespProgram write;
+  write.database = pop.database;
+  write.commands = {PackWords(push)};
+  front->PutBack(RespRequestOf(write, {std::string(key)}));
+  return true;
 }
 
 }  // namespace eddy::server

@@ -157,7 +157,7 @@ void RespWait::Proceed() {
 void RespWait::Woken(size_t source, wire::ClientReply reply) {
   sources_[source].ticket.reset();
   // With keys apart, the wait has only peeked.
-  if (client_ == nullptr && !is_apart_) RespPutBack(&front_, program_, reply.result);
+  if (!is_apart_) PutBackIfGone(reply);
   if (client_ == nullptr) return;
   // In a linearizable bucket each key has an order of its own, also beside another one.
   if (!is_apart_ && keys_.size() > 1 && reply.error && reply.error->code == Code::kUnsupported) {
@@ -174,11 +174,8 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
 void RespWait::Taken(size_t source, wire::ClientReply reply) {
   takes_ = false;
   if (!reply.error && RespIsNull(reply.result)) return Proceed();
-  if (client_ != nullptr) {
-    NoteWriteOfWait(*client_, reply);
-  } else {
-    RespPutBack(&front_, program_, reply.result);
-  }
+  PutBackIfGone(reply);
+  if (client_ != nullptr) NoteWriteOfWait(*client_, reply);
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.emplace(source, std::move(reply.result));
   } else {
@@ -188,6 +185,16 @@ void RespWait::Taken(size_t source, wire::ClientReply reply) {
   Proceed();
 }
 
+void RespWait::PutBackIfGone(const wire::ClientReply& reply) {
+  // A connection that has ended lasts until the end of the loop's turn, or until its client closes.
+  if (reply.result.empty() || (client_ != nullptr && !client_->pipeline->HasLostClient())) return;
+  const RespPop pop{program_.database, program_.commands.front()};
+  if (!RespPutBack(&front_, pop, reply.result) || client_ == nullptr) return;
+  RespPipeline* const pipeline = client_->pipeline;
+  GiveUp();
+  pipeline->Close();
+}
+
 void RespWait::End(const wire::ClientReply& reply) {
   RespClient* const client = std::exchange(client_, nullptr);
   client->waits.reset();
@@ -195,10 +202,6 @@ void RespWait::End(const wire::ClientReply& reply) {
   const bool over = reply.waiting == wire::Waiting::kOver;
   // This node is stopping: clients go elsewhere when a connection ends.
   if (over && reply.error) return client->pipeline->Close();
-  // A connection that has ended lasts until the end of the loop's turn, or until its client closes.
-  if (!over && client->pipeline->HasLostClient() && RespPutBack(&front_, program_, reply.result)) {
-    return client->pipeline->Close();
-  }
   if (!over && !is_apart_) NoteWriteOfWait(*client, reply);
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && IsStarting(front_.Status());

@@ -57,6 +57,8 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
   void Taken(size_t source, wire::ClientReply reply);
+  // Ends the connection if it puts something back.
+  void PutBackIfGone(const wire::ClientReply& reply);
   void End(const wire::ClientReply& reply);
   void CancelWaits();
 

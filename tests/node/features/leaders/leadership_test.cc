@@ -191,6 +191,23 @@ TEST_F(LeadershipOfAKey, DoesNotWaitForEverForAHungReplica) {
   EXPECT_FALSE(At(0).handing_over());
 }
 
+TEST_F(LeadershipOfAKey, AStoppingReplicaFinishesTheCommandsThatWaitForLaggingDisks) {
+  const auto let_pass = [&](Duration time) {
+    now_ += time;
+    Advance(0);
+    DeliverAll();
+  };
+  At(0).Begin(now_ + std::chrono::seconds(2));
+  At(0).Tell({.sync_lags = true});
+  let_pass(std::chrono::seconds(3));
+  Become(0, Fitness::kAbsent);
+  for (int second = 0; second < 10; ++second) let_pass(std::chrono::seconds(1));
+  EXPECT_TRUE(Acting().empty());
+  At(0).Tell({});
+  let_pass(Leadership::kHandoverMax);
+  EXPECT_EQ(Acting(), Only(1));
+}
+
 TEST_F(LeadershipOfAKey, RepeatsALostNoticeAndIgnoresALateOne) {
   Become(0, Fitness::kAbsent);
   const wire::LeaderNotice late = replicas_[1]->inbox[0].back();

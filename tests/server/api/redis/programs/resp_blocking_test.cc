@@ -156,6 +156,40 @@ TEST_F(RespPutBackTest, AnElementReturnsWhileTheConnectionIsStillClosing) {
   EXPECT_EQ(LastCommand(), "RPUSH a x");
 }
 
+TEST_F(RespPutBackTest, EveryPlainPopIsUndoneIfItsReplyIsLateAndItsClientHasHungUp) {
+  Send(&other_, "RPUSH {k}l a b c d e f\r\nZADD {k}z 1 a 2 b 3 c\r\nSADD {k}s a\r\n");
+  const auto undone_by = [&](const std::string& pop) {
+    FakeConnection connection(&front_, {.clients = &clients_});
+    connection.Receive(pop + "\r\n");
+    connection.Turn();
+    connection.input_has_ended = true;
+    front_.Advance(std::chrono::seconds(1));
+    const bool is_refused = Send(&connection, "").contains("-ERR nothing popped");
+    return is_refused ? LastCommand() : "nothing";
+  };
+  EXPECT_EQ(undone_by("LPOP {k}l"), "LPUSH {k}l a");
+  EXPECT_EQ(undone_by("RPOP {k}l 2"), "RPUSH {k}l e f");
+  EXPECT_EQ(undone_by("LMPOP 2 {k}none {k}l LEFT COUNT 2"), "LPUSH {k}l c b");
+  EXPECT_EQ(undone_by("ZPOPMAX {k}z"), "ZADD {k}z NX 3 c");
+  EXPECT_EQ(undone_by("ZMPOP 1 {k}z MIN"), "ZADD {k}z NX 1 a");
+  EXPECT_EQ(undone_by("HELLO 3\r\nZPOPMIN {k}z 5"), "ZADD {k}z NX 2 b");
+  EXPECT_EQ(undone_by("HELLO 3\r\nSPOP {k}s 5"), "SADD {k}s a");
+  for (const char* pop : {"LPOP {k}none", "SPOP {k}none 2", "ZPOPMIN {k}none", "SPOP {k}l",
+                          "RPOPLPUSH {k}l {k}l", "CLIENT REPLY SKIP\r\nLPOP {k}l"}) {
+    EXPECT_EQ(undone_by(pop), "nothing") << pop;
+  }
+}
+
+TEST_F(RespPutBackTest, APlainPopStandsIfItsReplyIsPromptOrItsClientWaits) {
+  Send("RPUSH l a b\r\n");
+  other_.input_has_ended = true;
+  EXPECT_EQ(Send(&other_, "LPOP l\r\n"), "$1\r\na\r\n");
+  connection_.Receive("LPOP l\r\n");
+  connection_.Turn();
+  front_.Advance(std::chrono::seconds(1));
+  EXPECT_EQ(Send(""), "$1\r\nb\r\n");
+}
+
 TEST_F(RespPutBackTest, NothingReturnsThatWasNotRemoved) {
   EXPECT_EQ(PutBackAfter("BLMOVE a b LEFT LEFT 0", "$1\r\nx\r\n"), "none");
   EXPECT_EQ(PutBackAfter("XREAD BLOCK 0 STREAMS a 0", "*1\r\n*2\r\n$1\r\na\r\n*0\r\n"), "none");
