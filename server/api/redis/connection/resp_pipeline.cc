@@ -643,7 +643,7 @@ bool RespPipeline::ErrorAwaitsWrites(const Place& first) const {
 }
 
 void RespPipeline::PutBackIfAbandoned(const Place& place, size_t start) {
-  // A client that hangs up sooner has not timed out. It wants no reply, or has only closed its half.
+  // A client that hangs up sooner has not timed out. It wants no reply, or still reads.
   constexpr Duration kLateAfter = std::chrono::milliseconds(250);
   if (front_->now().monotonic < place.pop->since + kLateAfter || !outlet_->HasHungUp()) return;
   std::string& out = *outlet_->out();
