@@ -38,6 +38,7 @@ class BlockedClients {
     Stage stage = Stage::kAsks;
     PeerIndex at = kSelf;     // where he waits, or leaves
     bool has_waited = false;  // so a refusal is no answer to him any more
+    bool puts_back = false;   // it is no client, but a write for Node::PutBack
     bool ends = false;        // he is to be answered, with nothing if need be
   };
 

@@ -52,8 +52,10 @@ void Blocking::Block(OpContext& context, uint64_t ticket, wire::ClientRequest&& 
 void Blocking::PutBack(OpContext& context, uint64_t ticket, wire::ClientRequest&& request) {
   request.id = {node_.lease.lease().boot, ticket};
   // As for a client that has waited, a refusal leads to another try.
-  clients_.Add(ticket,
-               {.request = std::move(request), .since = context.now.monotonic, .has_waited = true});
+  clients_.Add(ticket, {.request = std::move(request),
+                        .since = context.now.monotonic,
+                        .has_waited = true,
+                        .puts_back = true});
   AskFor(context, ticket);
 }
 
@@ -62,12 +64,18 @@ void Blocking::AskFor(OpContext& context, uint64_t ticket) {
   BlockedClients::Client& client = *clients_.Find(ticket);
   client.at = kSelf;
   node_.operations.recent().Forget(client.request.id);
-  const Origin origin{.to = ToBlockedClient{},
-                      .request = client.request.id,
-                      .since = context.now.monotonic,
-                      .patient = true,
-                      .waits_since = client.since};
-  node_.router.Coordinate(context.now, origin, wire::ClientRequest(client.request));
+  Origin origin{.to = ToBlockedClient{},
+                .request = client.request.id,
+                .since = context.now.monotonic,
+                .patient = true,
+                .waits_since = client.since};
+  wire::ClientRequest request = client.request;
+  if (client.puts_back) {
+    // It goes as an ordinary command, because a leader drops a blocking one if this node stops.
+    origin.waits_since.reset();
+    request.id = {};
+  }
+  node_.router.Coordinate(context.now, origin, std::move(request));
 }
 
 void Blocking::Take(OpContext& context, wire::ClientReply&& reply) {

@@ -762,6 +762,20 @@ TEST_F(ExecutorTest, AJobIsPutBackAlthoughTheFirstTryIsRefused) {
   EXPECT_EQ(ValuesOf("todo"), Values{"job"});
 }
 
+TEST_F(ExecutorTest, AForwardedPutBackCanBeResentAndDoesNotEndWithItsNode) {
+  std::vector<wire::ForwardRequest> forwarded;
+  UseMove();
+  for (uint64_t ticket = 1000; ticket < 1020 && forwarded.empty(); ++ticket) {
+    tag_ = "{" + std::to_string(ticket) + "}";
+    bench_.node().PutBack(bench_.now(), ticket, Program());
+    bench_.Pump();
+    forwarded = bench_.Sent<wire::ForwardRequest>(peers_[0]);
+  }
+  ASSERT_EQ(forwarded.size(), 1U);
+  EXPECT_TRUE(forwarded[0].command);
+  EXPECT_FALSE(forwarded[0].waited);
+}
+
 class LaggingDiskTest : public ExecutorTest {
  protected:
   static constexpr uint64_t kPop = 1000;
