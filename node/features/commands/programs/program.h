@@ -82,6 +82,7 @@ struct ProgramOutput {
   Duration took = {};      // how long it has kept the node busy
   uint64_t id = 0;         // not 0: it has run to its end, and later programs may ask for that
   bool timed_out = false;  // a script was stopped for its time, and all is taken back
+  bool puts_back = false;  // it only returns what a pop has removed, so a full disk takes it too
   std::optional<Error> error = {};  // replaces the reply of a program that has changed nothing
   // For statistics, because a program may run several times. Called for the run that has counted.
   std::function<void()> on_done = nullptr;

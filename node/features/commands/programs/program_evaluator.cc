@@ -108,10 +108,11 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
 
   const std::vector<std::string> outgrown = is_cut_short ? overlay.GrownBeyond(node_.options.chunks)
                                                          : overlay.Outgrown(node_.options.chunks);
-  run.outcome = {.is_guess = guesses.suffice && outgrown.empty() && !is_cut_short,
-                 .grows = overlay.grows(),
-                 .taken_back = overlay.taken_back(),
-                 .timed_out = timed_out && !is_cut_short};
+  run.outcome = {
+      .is_guess = guesses.suffice && outgrown.empty() && !is_cut_short,
+      .grows = overlay.grows() && (run.is_group() || !run.requests.front().output.puts_back),
+      .taken_back = overlay.taken_back(),
+      .timed_out = timed_out && !is_cut_short};
   run.outcome.flushes = overlay.has_flushed() && !overlay.taken_back();
   // A flush has not deleted the guessed keys, and a listing is outdated once they are confirmed.
   // So is the count of subscribers in the reply of PUBLISH. But a script that uses every listed key

@@ -560,8 +560,7 @@ void RespPipeline::TakeTime(const RespCommand& command, std::span<const std::str
 
 void RespPipeline::NotePop(RespPop pop, uint64_t places) {
   if (end_place_ <= std::max(places, first_place_) || silent_) return;
-  PlaceAt(end_place_ - 1).pop =
-      std::make_unique<PendingPop>(PendingPop{std::move(pop), front_->now().monotonic});
+  PlaceAt(end_place_ - 1).pop = std::make_unique<RespPop>(std::move(pop));
 }
 
 void RespPipeline::Complete(Place* place) {
@@ -642,12 +641,17 @@ bool RespPipeline::ErrorAwaitsWrites(const Place& first) const {
          RespInvitesRetry("-" + first.error);
 }
 
-void RespPipeline::PutBackIfAbandoned(const Place& place, size_t start) {
+void RespPipeline::EndWaiting() {
   // A client that hangs up sooner has not timed out. It wants no reply, or still reads.
   constexpr Duration kLateAfter = std::chrono::milliseconds(250);
-  if (front_->now().monotonic < place.pop->since + kLateAfter || !outlet_->HasHungUp()) return;
+  may_have_timed_out_ |= front_->now().monotonic >= *waits_since_ + kLateAfter;
+  waits_since_.reset();
+}
+
+void RespPipeline::PutBackIfAbandoned(const Place& place, size_t start) {
+  if (!may_have_timed_out_ || !outlet_->HasHungUp()) return;
   std::string& out = *outlet_->out();
-  if (!RespPutBack(front_, place.pop->pop, std::string_view(out).substr(start))) return;
+  if (!RespPutBack(front_, *place.pop, std::string_view(out).substr(start))) return;
   out.resize(start);
   RespWriter(&out, place.version)
       .Error("ERR nothing popped: the client hung up before the reply; keep the connection open");
@@ -674,6 +678,7 @@ void RespPipeline::Review(Place* place, size_t start) {
 bool RespPipeline::Flush() {
   while (!closed_ && first_place_ < end_place_ && PlaceAt(first_place_).open == 0 &&
          !ErrorAwaitsWrites(PlaceAt(first_place_))) {
+    if (waits_since_) EndWaiting();
     Place& place = PlaceAt(first_place_++);
     const size_t start = outlet_->out()->size();
     Render(&place);
@@ -697,6 +702,7 @@ bool RespPipeline::Flush() {
     if (closes) Close();
   }
   if (!closed_ && Awaits()) {
+    if (!waits_since_) waits_since_ = front_->now().monotonic;
     Place& first = PlaceAt(first_place_);
     const bool is_large = first.gather == RespGather::kValues && first.failed == 0 &&
                           first.held_bytes > kGatheredBytesMax;

@@ -218,15 +218,15 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   void TakeTime(const RespCommand& command, std::span<const std::string_view> words,
                 uint64_t places);
 
-  // Likewise, for a pop. If its client has hung up when a late reply is due, the elements are put
-  // back, and the reply becomes an error.
+  // Likewise, for a pop. If its client may have timed out and has hung up when the reply is due,
+  // the elements are put back, and the reply becomes an error.
   void NotePop(RespPop pop, uint64_t places);
+  // The client waits for a reply, perhaps to a command that is held back.
+  void NoteWaiting(MonotonicTime now) {
+    if (!waits_since_) waits_since_ = now;
+  }
 
  private:
-  struct PendingPop {
-    RespPop pop;
-    MonotonicTime since;
-  };
   struct Place {
     RespGather gather = RespGather::kOne;
     RespVersion version = RespVersion::k2;
@@ -255,7 +255,7 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;
     std::string sketch;  // of its words (server/api/redis/resp_times.h)
-    std::unique_ptr<PendingPop> pop;
+    std::unique_ptr<RespPop> pop;
 
     // In a batch or a run, GET and SET answer like any other command.
     void TakeResultOfPart() {
@@ -296,6 +296,8 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   // Whether its error stays until that is known. If those writes are refused too, as by a node that
   // is starting, the client may retry them all.
   bool ErrorAwaitsWrites(const Place& first) const;
+  // The first place is about to leave.
+  void EndWaiting();
   // For a pop whose reply the output holds from `start` on.
   void PutBackIfAbandoned(const Place& place, size_t start);
   // Counts the reply that the output holds from `start` on, and withdraws it if it is not to leave.
@@ -345,6 +347,9 @@ class RespPipeline final : RespOrder::Host, RespLanes::Host {
   RespVersion version_ = RespVersion::k2;
   bool ending_ = false;  // the last reply has its place
   bool closed_ = false;
+  std::optional<MonotonicTime> waits_since_;  // for the next reply
+  // Once a reply was late. The pops behind it may be quick, and still find their client gone.
+  bool may_have_timed_out_ = false;
   AwaitedWrites writes_;
   uint64_t places_with_writes_ = 0;  // all later ones only read
 

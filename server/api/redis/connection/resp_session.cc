@@ -146,6 +146,7 @@ class RespSession final : public Session {
     outlet_->Hold(pipeline_.memory_bytes());
     left_bytes_ = input.size() - taken;
     if (!failed_slots().empty()) NoteErrorsLeft(left_bytes_);
+    if (awaiting()) pipeline_.NoteWaiting(now);
     if (left_bytes_ == 0 && awaiting()) turn_.NoteWaiting(now, pipeline_.unanswered());
     ReviewTurn();
     return taken;

@@ -27,6 +27,7 @@
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_eval.h"
 #include "server/api/redis/programs/resp_program.h"
+#include "server/api/redis/programs/resp_put_back.h"
 #include "server/api/redis/resp_access.h"
 #include "server/api/redis/resp_error.h"
 #include "server/api/redis/resp_handlers.h"
@@ -646,6 +647,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   }
   output.took = lua.now() - began;
   output.id = program.id;
+  output.puts_back = program.from == kRespPutBackSender;
   output.published = run.TakePublished();
   output.on_done = run.TakeCalls();
   if (input.may_wait &&

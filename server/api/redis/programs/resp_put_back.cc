@@ -78,6 +78,7 @@ bool RespPutBack(Front* front, const RespPop& pop, std::string_view reply) {
   push.insert(push.end(), texts.rbegin(), texts.rend() - 1);
   RespProgram write;
   write.database = pop.database;
+  write.from = kRespPutBackSender;
   write.commands = {PackWords(push)};
   front->PutBack(RespRequestOf(write, {std::string(key)}));
   return true;

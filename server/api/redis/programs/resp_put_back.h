@@ -19,6 +19,9 @@ namespace eddy::server {
 
 class Front;
 
+// In place of a client's address in RespProgram::from, which leaders of every version accept.
+inline constexpr std::string_view kRespPutBackSender = "put-back";
+
 struct RespPop {
   uint32_t database = 0;
   std::string words;  // of the command, packed

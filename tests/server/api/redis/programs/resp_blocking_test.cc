@@ -158,6 +158,7 @@ TEST_F(RespPutBackTest, AnElementReturnsWhileTheConnectionIsStillClosing) {
 
 TEST_F(RespPutBackTest, EveryPlainPopIsUndoneIfItsReplyIsLateAndItsClientHasHungUp) {
   Send(&other_, "RPUSH {k}l a b c d e f\r\nZADD {k}z 1 a 2 b 3 c\r\nSADD {k}s a\r\n");
+  Send(&other_, "RPUSH {k}behind a\r\n");
   const auto undone_by = [&](const std::string& pop) {
     FakeConnection connection(&front_, {.clients = &clients_});
     connection.Receive(pop + "\r\n");
@@ -174,6 +175,8 @@ TEST_F(RespPutBackTest, EveryPlainPopIsUndoneIfItsReplyIsLateAndItsClientHasHung
   EXPECT_EQ(undone_by("ZMPOP 1 {k}z MIN"), "ZADD {k}z NX 1 a");
   EXPECT_EQ(undone_by("HELLO 3\r\nZPOPMIN {k}z 5"), "ZADD {k}z NX 2 b");
   EXPECT_EQ(undone_by("HELLO 3\r\nSPOP {k}s 5"), "SADD {k}s a");
+  // It begins only after the late reply, and is quick.
+  EXPECT_EQ(undone_by("SET {k}a 1\r\nEVAL return 1 {k}a\r\nLPOP {k}behind"), "LPUSH {k}behind a");
   for (const char* pop : {"LPOP {k}none", "SPOP {k}none 2", "ZPOPMIN {k}none", "SPOP {k}l",
                           "RPOPLPUSH {k}l {k}l", "CLIENT REPLY SKIP\r\nLPOP {k}l"}) {
     EXPECT_EQ(undone_by(pop), "nothing") << pop;
