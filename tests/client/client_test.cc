@@ -340,7 +340,15 @@ TEST(ClientDeadline, OfTheRequestGoesBeforeThatOfTheClient) {
       client.Execute({.bucket = "bucket", .key = "key", .deadline = milliseconds(30)});
   ASSERT_TRUE(reply.error.has_value());
   EXPECT_EQ(reply.error->code, Code::kTimeout);
-  EXPECT_LE(node.requests().at(0).deadline, milliseconds(30));
+}
+
+// On a busy machine, a short deadline can pass before the request has left.
+TEST(ClientDeadline, OfTheRequestReachesTheNode) {
+  FakeNode node;
+  Client client(For({node.address()}));
+  const auto deadline = std::chrono::seconds(10);
+  ASSERT_FALSE(client.Execute({.bucket = "bucket", .key = "key", .deadline = deadline}).error);
+  EXPECT_LE(node.requests().at(0).deadline, deadline);
 }
 
 TEST(ClientDeadline, ANodeThatFellSilentIsLeftForAnother) {
