@@ -343,8 +343,6 @@ TEST_F(PeerTransportTest, CarriesTheLargestRecord) {
   Peer* a = Start(0);
   Peer* b = Start(1);
   ASSERT_TRUE(Connect(a, b));
-  // The clock advances with each turn of the loop, so the many turns would count as silence.
-  time_runs_ = false;
   const wire::PeerMessage message =
       wire::WriteRequest{.op = 1, .key = "k", .record = std::string(kRecordBytesMax, 'r')};
   a->transport->Send(b->id, message);
