@@ -340,9 +340,10 @@ TEST(ClientDeadline, OfTheRequestGoesBeforeThatOfTheClient) {
       client.Execute({.bucket = "bucket", .key = "key", .deadline = milliseconds(30)});
   ASSERT_TRUE(reply.error.has_value());
   EXPECT_EQ(reply.error->code, Code::kTimeout);
+  // On a busy machine, the deadline can pass before the request has left.
+  for (const auto& request : node.requests()) EXPECT_LE(request.deadline, milliseconds(30));
 }
 
-// On a busy machine, a short deadline can pass before the request has left.
 TEST(ClientDeadline, OfTheRequestReachesTheNode) {
   FakeNode node;
   Client client(For({node.address()}));
