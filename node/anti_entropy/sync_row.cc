@@ -1,18 +1,19 @@
 #include "node/anti_entropy/sync_row.h"
 
 #include "node/anti_entropy/syncing.h"
+#include "node/background/record_patience.h"
 #include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
 void SyncRow::Begin(OpContext& context) {
   step_ = Step::kAsking;
-  give_up_at_ = context.now.monotonic + kRowMax;
+  give_up_at_ = context.now.monotonic + RecordPatience(syncing_.topology(), peer_, row_.bytes);
   if (row_.need == Need::kPush) return ReadOurs(context);
   context.Send(peer_, wire::ReadRequest{.op = id(),
                                         .key = row_.key,
                                         .have = {},
-                                        .budget = kRowMax,
+                                        .budget = kRecordServiceMax,
                                         .as_owner = true,
                                         .epoch = context.ring_epoch});
 }
@@ -60,7 +61,7 @@ Progress SyncRow::OnStore(OpContext& context, storage::StoreResult result) {
                                   .key = row_.key,
                                   .record = *std::move(result.record),
                                   .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                  .budget = kRowMax,
+                                  .budget = kRecordServiceMax,
                                   .background = true});
   return Progress::kUnderWay;
 }

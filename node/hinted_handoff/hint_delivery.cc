@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "node/background/handover.h"
+#include "node/background/record_patience.h"
 #include "node/write_notes.h"
 #include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
@@ -92,14 +93,15 @@ class HintDelivery::ToOwner final : public Errand {
   }
   void Send(OpContext& context, std::string record) {
     step_ = Step::kSending;
-    give_up_at_ = context.now.monotonic + kRowMax;
+    give_up_at_ =
+        context.now.monotonic + RecordPatience(delivery_.setting_.topology, to_, record.size());
     // As a repair, which a replica of a linearizable key does not take for a vote.
     context.Send(to_,
                  wire::WriteRequest{.op = id(),
                                     .key = row_.key,
                                     .record = std::move(record),
                                     .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                    .budget = kRowMax,
+                                    .budget = kRecordServiceMax,
                                     .background = true,
                                     .outbox = WriteNotes::MarkForHint(context)});
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "model/types/chunks/deleted_dots.h"
+#include "node/background/record_patience.h"
 #include "ring/token.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
@@ -49,8 +50,8 @@ constexpr uint64_t kDroppedHintsExchange = UINT64_MAX;
 constexpr Duration kRetryPause = milliseconds(50);
 constexpr Duration kReplicaReadMax = seconds(2);
 constexpr Duration kParcelReplyMax = seconds(5);
-// So that a large parcel gets through a link of 100 kB/s.
-constexpr Duration kReplyTimePerByte = std::chrono::microseconds(10);
+// So that a large parcel gets through the slowest link.
+constexpr Duration kReplyTimePerByte = Duration(seconds(1)) / Duration::rep{kFarBytesPerSecondMin};
 
 uint32_t TransferIdsOf(ring::RegionId region) {
   return kTransferIds + (uint32_t{region.value} << kRegionIdShift);

@@ -71,13 +71,15 @@ class Owner {
         }
         const bool whole = request.records && !of_older_version;
         records_sent += whole ? 1 : 0;
-        reply.rows.push_back(
-            {key, storage::RecordDigest(record), 1, whole ? record : std::string()});
+        reply.rows.push_back({key, storage::RecordDigest(record),
+                              static_cast<uint32_t>(record.size()),
+                              whole ? record : std::string()});
       }
       if (lies) reply.rows = {{RecordKeyOf("elsewhere"), {}, 1}};
       rows_listed += reply.rows.size();
       bench_->Receive(id_, reply);
     }
+    if (!answers_reads) return any;
     for (const auto& request : bench_->Sent<wire::ReadRequest>(id_)) {
       any = true;
       ++reads;
@@ -96,6 +98,7 @@ class Owner {
 
   size_t rows_max = 1000;
   bool lies = false;
+  bool answers_reads = true;
   bool of_older_version = false;  // sends no records in pages
 
  private:
@@ -363,6 +366,22 @@ TEST_F(Sync, WhatSomebodyAskedForIsCountedUntilItIsEqualAndStopsWhenTold) {
     third_.Answer();
   }
   EXPECT_EQ(second_.roots, roots) << "its usual turn is later";
+}
+
+TEST_F(Sync, WaitsForALargeRecordOnASlowLink) {
+  const std::string key = RecordKeyOf("k");
+  const lattice::Record large = RecordOf(2, 1, std::string(12'000'000, 'v'));
+  second_.records[key] = storage::EncodeRecord(large);
+  second_.of_older_version = true;  // no version sends so large a record in a page
+  second_.answers_reads = false;
+  Settle();
+  const auto asked = bench_.Sent<wire::ReadRequest>(Bench::Peer(2));
+  ASSERT_EQ(asked.size(), 1U);
+  for (int second = 0; second < 15; ++second) bench_.Advance(seconds(1));
+  bench_.Receive(Bench::Peer(2),
+                 wire::ReadReply{.op = asked[0].op, .record = second_.records[key]});
+  bench_.Sync();
+  EXPECT_TRUE(bench_.Stored(key) == large);
 }
 
 TEST_F(Sync, OfAPeerThatSaysNothingEnds) {

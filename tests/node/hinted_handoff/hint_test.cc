@@ -431,6 +431,16 @@ TEST_F(HintDeliveryTest, ANoteBringsTheOwnRecordHoweverItHasGrown) {
   EXPECT_TRUE(HintAt(bench_, away_, "k").empty());
 }
 
+TEST_F(HintDeliveryTest, ALargeRecordIsNotSentAgainWhileASlowLinkCarriesIt) {
+  Miss({"k"}, std::string(12'000'000, 'v'));
+  const auto sent = Return();
+  ASSERT_EQ(sent.size(), 1U);
+  for (int second = 0; second < 20; ++second) bench_.Advance(std::chrono::seconds(1));
+  EXPECT_TRUE(bench_.Sent<wire::WriteRequest>(away_).empty());
+  Acknowledge(sent[0]);
+  EXPECT_TRUE(HintAt(bench_, away_, "k").empty());
+}
+
 TEST_F(HintDeliveryTest, ANoteWithoutARecordIsRemoved) {
   Miss({"k"});
   ReplaceByNote("gone", "record");
