@@ -77,9 +77,11 @@ void Gossiper::ReportClock(Context& context, NodeId peer, const wire::GossipStat
                                         context.now.wall.time_since_epoch().count());
   // A message may have waited for a node that was paused, and so be old: only what answers a
   // question is known to be younger than that.
-  const auto asked = asked_.find(peer);
-  const bool is_behind = state.answers && ahead <= -kClockFarOff &&
-                         (asked == asked_.end() || state.wall + kClockFarOff <= asked->second);
+  const MonotonicTime now = context.now.monotonic;
+  const bool has_question = state.asked_at > MonotonicTime() && state.asked_at <= now;
+  const auto age_max = std::chrono::floor<std::chrono::milliseconds>(
+      has_question ? now - state.asked_at : Duration{});
+  const bool is_behind = state.answers && ahead + age_max <= -kClockFarOff;
   if (ahead < kClockFarOff && !is_behind) {
     if (state.answers || ahead > -kClockFarOff) clocks_off_.erase(peer);
     return;
@@ -96,7 +98,6 @@ void Gossiper::PeerUp(Context& context, NodeId peer) {
 }
 
 void Gossiper::Introduce(Context& context, NodeId peer) {
-  asked_[peer] = context.now.wall;
   context.Send(peer, wire::GossipState{.bytes = swim_->SyncBytes(),
                                        .wall = context.now.wall,
                                        .asked_at = context.now.monotonic});

@@ -37,7 +37,6 @@ class Gossiper {
   void PeerUp(Context& context, NodeId peer);
   void PeerDown(NodeId peer) {
     clocks_off_.erase(peer);
-    asked_.erase(peer);
     ask_back_at_.erase(peer);
   }
   void Excuse(MonotonicTime now, NodeId peer) {
@@ -97,7 +96,6 @@ class Gossiper {
   NodeId introduced_;  // the last one
   uint64_t changes_ = 0;
   std::map<NodeId, std::chrono::milliseconds> clocks_off_;
-  std::map<NodeId, WallTime> asked_;             // who was told all last, and when
   std::map<NodeId, MonotonicTime> ask_back_at_;  // not sooner, or two nodes could ask for ever
   ClusterClock clock_;
   gossip::Effects found_;  // scratch

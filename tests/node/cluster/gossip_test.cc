@@ -215,6 +215,23 @@ TEST_F(GossipTest, AMessageThatWaitedIsNoClockThatIsBehind) {
   EXPECT_EQ(tell(false, bench_.now().wall + seconds(60)), seconds(60));
 }
 
+TEST_F(GossipTest, AnAnswerThatWaitedBehindALargeRecordIsNoClockThatIsBehind) {
+  const Now asked = bench_.now();
+  bench_.Advance(seconds(20));
+  bench_.PeerDown(Bench::Peer(2));
+  bench_.PeerUp(Bench::Peer(2));  // which asks again
+  const auto answer = [&](WallTime wall) {
+    bench_.Receive(Bench::Peer(2), wire::GossipState{.answers = true,
+                                                     .bytes = gossip::EncodeStateSync(
+                                                         kCluster, {Bench::Peer(2), {StateOf(2)}}),
+                                                     .wall = wall,
+                                                     .asked_at = asked.monotonic});
+    return bench_.cluster().ClockAhead(Bench::Peer(2));
+  };
+  EXPECT_EQ(answer(asked.wall), seconds(0));
+  EXPECT_LT(answer(asked.wall - seconds(60)), seconds(0));
+}
+
 TEST(GossipWithoutADoor, TakesNoPart) {
   Bench bench;
   bench.Advance(seconds(5));
