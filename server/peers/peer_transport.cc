@@ -25,6 +25,9 @@ constexpr size_t kBytesBesideRecord = wire::kPayloadBytesMax - kRecordBytesMax;
 // A tick travels as the sequence of an admin reply with this client. Older versions ignore a reply
 // that they have not asked for, whereas an unknown frame would end their connection.
 constexpr uint64_t kTickClient = UINT64_MAX - 2;
+// Likewise the report that a part of a message has arrived.
+constexpr uint64_t kProgressClient = UINT64_MAX - 4;
+constexpr Duration kReportProgressEvery = std::chrono::milliseconds(500);
 
 TcpLimits PeerLimits() {
   TcpLimits limits;
@@ -33,6 +36,8 @@ TcpLimits PeerLimits() {
   limits.unsent_bytes_max += wire::kPeerPayloadBytesMax;
   limits.unsent_bytes_pause = limits.unsent_bytes_max;
   limits.input_bytes_max = 2 * wire::kPeerPayloadBytesMax;
+  // A large record can take minutes. PeerOptions::silence_max ends a transfer that has stopped.
+  limits.message_max = Duration::max();
   limits.vanished_max = std::chrono::seconds(5);
   return limits;
 }
@@ -77,7 +82,8 @@ class PeerSession final : public Session {
 
   size_t Consume(std::string_view input) override {
     const bool has_new_bytes = input.size() > unused_bytes_;
-    if (has_new_bytes && link_ != nullptr && !transport_->IsCut(*link_)) link_->policy->NoteHeard();
+    const bool is_heard = has_new_bytes && link_ != nullptr && !transport_->IsCut(*link_);
+    if (is_heard) link_->policy->NoteHeard();
     size_t used = 0;
     while (!ended_) {
       const size_t payload_max =
@@ -90,6 +96,7 @@ class PeerSession final : public Session {
         break;
       } else {
         used += (*frame)->size;
+        if (link_ != nullptr) link_->bytes_moved += (*frame)->size;
         if (const uint64_t op = wire::GuessRepliedOp(input.substr(used));
             op != 0 && link_ != nullptr) {
           transport_->handler_->ExpectReply(op);
@@ -102,7 +109,7 @@ class PeerSession final : public Session {
       transport_->encoder_.AppendRefusal(ok.error(), connection_->out());
       connection_->CloseAfterFlush();
     }
-    if (link_ != nullptr) link_->bytes_moved += used;
+    if (is_heard && used == 0 && !ended_) transport_->OnPartOfMessage(link_);
     unused_bytes_ = input.size() - used;
     return used;
   }
@@ -163,6 +170,8 @@ class PeerSession final : public Session {
       if (!reply) return std::unexpected(std::move(reply.error()));
       if (reply->id.client == kTickClient) {
         transport_->handler_->OnPeerTick(reply->id.sequence);
+      } else if (reply->id.client == kProgressClient) {
+        link_->silent_since.reset();
       } else if (reply->id.client != TunnelNotice::kClient) {
         transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
       } else if (reply->id.sequence != 0) {
@@ -673,6 +682,14 @@ std::map<std::string, std::string> PeerTransport::SecondCopies(MonotonicTime now
     if (now < copy.called_at + kApartSilenceMax) hosts[links_.at(id).target.name] = copy.doors.host;
   }
   return hosts;
+}
+
+void PeerTransport::OnPartOfMessage(Link* link) {
+  link->silent_since.reset();
+  const MonotonicTime now = handler_->clock();
+  if (now < link->progress_reported_at + kReportProgressEvery) return;
+  link->progress_reported_at = now;
+  Answer(link->id, {.id = {.client = kProgressClient}});
 }
 
 void PeerTransport::OnMessage(Link* link, wire::PeerMessage&& message) {

@@ -246,6 +246,7 @@ class PeerTransport final : private TunnelHost {
     SecondCopyDetector processes;
     uint64_t bytes_moved = 0;      // both ways
     uint64_t bytes_when_idle = 0;  // when a ping last found the link good and its queue empty
+    MonotonicTime busy_at;         // when a ping last found that many bytes had moved since
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
@@ -260,6 +261,7 @@ class PeerTransport final : private TunnelHost {
     // Something that wants an answer was sent, and nothing heard since.
     bool asked = false;
     std::optional<MonotonicTime> silent_since;
+    MonotonicTime progress_reported_at;
     // Used where there is a fault table.
     FaultGate out;
     FaultGate in;
@@ -349,6 +351,9 @@ class PeerTransport final : private TunnelHost {
   // Makes it the link's connection, in place of any other.
   void Adopt(Link& link, TcpConnection* connection, const Link* relay, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;
+  // Neither end counts as silent while a message arrives. The sender has to be told, because its
+  // questions and pings wait behind that message.
+  void OnPartOfMessage(Link* link);
   void OnMessage(Link* link, wire::PeerMessage&& message);
   void OnClosed(TcpConnection* connection, Link* link, Target* dialled, std::string_view reason);
   Status CheckIsNoCopy(const wire::Hello& theirs);

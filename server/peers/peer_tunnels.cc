@@ -40,8 +40,9 @@ void PeerTransport::OnPingAnswered(Link* link, MonotonicTime sent_at) {
   if (IsCut(*link)) return;
   const Duration round_trip = handler_->clock() - sent_at + InjectedRoundTrip(link->next_hop());
   // The ping may have waited behind other messages, and a relay would not make those fewer.
-  const bool is_busy = link->bytes_moved - link->bytes_when_idle > kBusyBytes;
-  link->policy->NotePingAnswered(is_busy ? Duration{} : round_trip);
+  // That holds for all pings that were on their way then.
+  if (link->bytes_moved - link->bytes_when_idle > kBusyBytes) link->busy_at = handler_->clock();
+  link->policy->NotePingAnswered(sent_at <= link->busy_at ? Duration{} : round_trip);
   if (!link->policy->IsPoor() && UnsentBytesTo(link->id) == 0) {
     link->bytes_when_idle = link->bytes_moved;
   }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gmock/gmock.h>
@@ -339,15 +340,53 @@ TEST_F(PeerTransportTest, LargeMessagesAndSmallOnesOfOneTurnArriveInTheirOrder) 
   EXPECT_EQ(a->transport->unsent_bytes(), 0u);
 }
 
-TEST_F(PeerTransportTest, CarriesTheLargestRecord) {
+TEST_F(PeerTransportTest, CarriesTheLargestRecordOverASlowLink) {
   Peer* a = Start(0);
   Peer* b = Start(1);
   ASSERT_TRUE(Connect(a, b));
   const wire::PeerMessage message =
       wire::WriteRequest{.op = 1, .key = "k", .record = std::string(kRecordBytesMax, 'r')};
+  // Both nodes wait for an answer while the record is on its way.
   a->transport->Send(b->id, message);
-  ASSERT_TRUE(loop_.Until([&] { return b->received.size() == 1; }));
+  b->transport->Send(a->id, wire::ReadRequest{.op = 2, .key = "k"});
+  // Time passes only with the bytes. If each iteration of the loop counted, a TCP pause of a few
+  // milliseconds would look like a silence of seconds.
+  time_runs_ = false;
+  uint64_t bytes = 0;
+  ASSERT_TRUE(loop_.Until([&] {
+    const uint64_t before = std::exchange(bytes, b->transport->bytes_read());
+    if (bytes > before) time_ += std::chrono::milliseconds(500);
+    return !b->received.empty() || a->down[b->id] + b->down[a->id] > 0;
+  }));
+  ASSERT_EQ(b->received.size(), 1U) << a->log.all << b->log.all;
   EXPECT_TRUE(b->received[0].second == message);
+}
+
+TEST_F(PeerTransportTest, LetsAMessageArriveForMinutes) {
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  a->transport->Send(b->id,
+                     wire::WriteRequest{.key = "k", .record = std::string(kRecordBytesMax, 'r')});
+  time_runs_ = false;
+  uint64_t bytes = 0;
+  ASSERT_TRUE(loop_.Until([&] {
+    const uint64_t before = std::exchange(bytes, b->transport->bytes_read());
+    if (bytes > before) time_ += std::chrono::seconds(5);
+    return !b->received.empty() || b->down[a->id] > 0;
+  }));
+  EXPECT_EQ(b->received.size(), 1U) << b->log.all;
+}
+
+TEST_F(PeerTransportTest, GivesUpAPeerThatIsSilentAfterALargeMessage) {
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  // b gets the record and never answers, so only its reports on the way keep the connection.
+  a->transport->Send(b->id,
+                     wire::WriteRequest{.op = 1, .key = "k", .record = std::string(8 << 20, 'r')});
+  ASSERT_TRUE(loop_.Until([&] { return a->down[b->id] == 1; }));
+  EXPECT_THAT(a->log.all, HasSubstr("asked and has not answered"));
 }
 
 TEST_F(PeerTransportTest, DropsAndCountsWhatHasNoWay) {
