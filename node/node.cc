@@ -130,6 +130,10 @@ void Node::PeerBusy(Now now, NodeId peer) {
     core_->health().hangs().Heard(now.monotonic, *index);
 }
 
+void Node::PeerTransfers(Now now, NodeId peer) {
+  if (const auto index = core_->peers.Find(peer)) core_->peers.NoteTransfer(*index, now.monotonic);
+}
+
 void Node::NoteScriptTime(Now now, MonotonicTime since) {
   core_->excused.Note(since, now.monotonic);
 }

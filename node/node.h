@@ -111,6 +111,8 @@ class Node {
   void PeerDown(Now now, NodeId peer, bool closed = false);
   // The peer's process runs, although its event loop has been busy for long.
   void PeerBusy(Now now, NodeId peer);
+  // A long message to or from the peer has made progress.
+  void PeerTransfers(Now now, NodeId peer);
   // A script has kept this node or a peer busy until now
   // (node/routing/excused_time.h). Unlike all other functions, this one may be
   // called from within the program runner.

@@ -105,6 +105,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
     admin_->OnPeerAnswers(from, std::move(reply));
   }
   void OnPeerTick(uint64_t tick) override { shard_->undo().Advance(now().wall, tick); }
+  void OnPeerTransfers(NodeId peer) override { shard_->node().PeerTransfers(now(), peer); }
   MonotonicTime clock() override { return now().monotonic; }
   // ShardHost
   Now now() override { return clock_.Read(); }

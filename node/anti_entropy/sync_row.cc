@@ -1,19 +1,18 @@
 #include "node/anti_entropy/sync_row.h"
 
 #include "node/anti_entropy/syncing.h"
-#include "node/background/record_patience.h"
 #include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
 void SyncRow::Begin(OpContext& context) {
   step_ = Step::kAsking;
-  give_up_at_ = context.now.monotonic + RecordPatience(syncing_.topology(), peer_, row_.bytes);
+  give_up_at_ = context.now.monotonic + kRowMax;
   if (row_.need == Need::kPush) return ReadOurs(context);
   context.Send(peer_, wire::ReadRequest{.op = id(),
                                         .key = row_.key,
                                         .have = {},
-                                        .budget = kRecordServiceMax,
+                                        .budget = kRowMax,
                                         .as_owner = true,
                                         .epoch = context.ring_epoch});
 }
@@ -61,7 +60,7 @@ Progress SyncRow::OnStore(OpContext& context, storage::StoreResult result) {
                                   .key = row_.key,
                                   .record = *std::move(result.record),
                                   .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                  .budget = kRecordServiceMax,
+                                  .budget = kRowMax,
                                   .background = true});
   return Progress::kUnderWay;
 }
@@ -86,6 +85,7 @@ Progress SyncRow::OnTick(OpContext& context) {
     Begin(context);
   }
   if (!AwaitsPeer() || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
+  if (context.peers.IsTransferring(peer_, context.now.monotonic)) return Progress::kUnderWay;
   context.peers.LeftUnanswered(peer_);
   return Progress::kFailed;
 }

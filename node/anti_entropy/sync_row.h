@@ -46,6 +46,7 @@ class SyncRow final : public Errand {
 
  private:
   enum class Step : uint8_t { kAsking, kJoining, kReading, kSending, kPausing };
+  static constexpr Duration kRowMax = std::chrono::seconds(10);
 
   Progress PauseOrFail(const OpContext& context, const Error& error);
   void ReadOurs(OpContext& context);

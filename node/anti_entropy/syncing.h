@@ -37,7 +37,6 @@ class Syncing final : public Activity {
 
   // For the errands. Where an exchange is under way no more, nobody needs to know.
   const BucketTable& buckets() const { return setting_.buckets; }
-  const Topology& topology() const { return setting_.topology; }
   bool IsUnderWay(uint64_t exchange) const { return Find(exchange) != nullptr; }
   void ExchangeEnded(OpContext& context, const SyncExchange& exchange);
   void RowEnded(OpContext& context, uint64_t exchange, size_t pulled_bytes, bool level);

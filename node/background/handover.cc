@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "node/background/partition_page.h"
-#include "node/background/record_patience.h"
 #include "node/write_notes.h"
 #include "ring/partition.h"
 #include "storage/records/apply.h"
@@ -47,7 +46,7 @@ wire::OutboxMark HandoverRow::MarkForOwners(const OpContext& context) const {
 }
 
 Progress HandoverRow::Begin(OpContext& context) {
-  give_up_at_ = context.now.monotonic + kRecordServiceMax;
+  give_up_at_ = context.now.monotonic + kRowMax;
   if (setting_.held) return Remove(context);
   for (size_t place = 0; place < setting_.owners.size(); ++place) {
     const PeerIndex owner = setting_.owners[place];
@@ -62,14 +61,10 @@ Progress HandoverRow::Begin(OpContext& context) {
     }
     if (!context.peers.Reachable(owner)) return Progress::kFailed;
     asked_ |= PlaceBit(place);
-    // The owner may send a version of its own before it gets this one.
-    give_up_at_ =
-        std::max(give_up_at_, context.now.monotonic + RecordPatience(topology_, owner, 2 * bytes_));
-    context.Send(owner, wire::ReadRequest{.op = id(),
-                                          .key = setting_.key,
-                                          .have = digest_,
-                                          .budget = kRecordServiceMax,
-                                          .as_owner = true});
+    context.Send(
+        owner,
+        wire::ReadRequest{
+            .op = id(), .key = setting_.key, .have = digest_, .budget = kRowMax, .as_owner = true});
   }
   // Somebody must own it.
   return setting_.owners.empty() ? Progress::kFailed : Progress::kUnderWay;
@@ -95,7 +90,7 @@ Progress HandoverRow::OnReadReply(OpContext& context, PeerIndex from, wire::Read
                                   .key = setting_.key,
                                   .record = setting_.record,
                                   .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                  .budget = kRecordServiceMax,
+                                  .budget = kRowMax,
                                   .background = true,
                                   .outbox = mark});
   return Progress::kUnderWay;
@@ -143,8 +138,11 @@ Progress HandoverRow::OnPeerDown(OpContext&, PeerIndex down) {
 }
 
 Progress HandoverRow::OnTick(OpContext& context) {
-  return !removing_ && context.now.monotonic >= give_up_at_ ? Progress::kFailed
-                                                            : Progress::kUnderWay;
+  if (removing_ || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
+  const bool is_moving = std::ranges::any_of(setting_.owners, [&](PeerIndex owner) {
+    return context.peers.IsTransferring(owner, context.now.monotonic);
+  });
+  return is_moving ? Progress::kUnderWay : Progress::kFailed;
 }
 
 class Handover::OwnRow final : public HandoverRow {

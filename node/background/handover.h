@@ -34,6 +34,8 @@ namespace eddy::node {
 // One row on its way. Whoever begins it says what follows from its end.
 class HandoverRow : public Errand {
  public:
+  static constexpr Duration kRowMax = std::chrono::seconds(10);
+
   struct Setting {
     std::string key;
     std::string record;

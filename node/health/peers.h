@@ -94,6 +94,16 @@ class Peers {
            state.liveness <= gossip::Liveness::kSuspect;
   }
 
+  // A message to or from the peer is taking long, but still moves. Requests and replies wait
+  // behind it, so background work keeps waiting too: to send a record again would only lengthen the
+  // queue. That lasts a little beyond the transfer, because the record has yet to be stored.
+  void NoteTransfer(PeerIndex peer, MonotonicTime now) {
+    peers_[peer.value].transfers_until = now + kAfterTransfer;
+  }
+  bool IsTransferring(PeerIndex peer, MonotonicTime now) const {
+    return peers_[peer.value].connected && now < peers_[peer.value].transfers_until;
+  }
+
   bool Connected(PeerIndex peer) const { return peers_[peer.value].connected; }
   bool HasClosed(PeerIndex peer) const { return peers_[peer.value].closed; }
   // Of its last connection; nullopt: there was none.
@@ -157,6 +167,8 @@ class Peers {
   // If the peer is still connected after that, only its link to another node has failed.
   static constexpr Duration kReplacedFor = std::chrono::seconds(2);
 
+  static constexpr Duration kAfterTransfer = std::chrono::seconds(10);
+
   struct IdHash {
     size_t operator()(NodeId id) const { return static_cast<size_t>(id.high ^ id.low); }
   };
@@ -172,6 +184,7 @@ class Peers {
     std::optional<MonotonicTime> up_at = {};
     MonotonicTime replaced_until = MonotonicTime::min();
     MonotonicTime read_at = MonotonicTime::min();
+    MonotonicTime transfers_until = MonotonicTime::min();
     std::array<AnswerTime, kWorks> times;
   };
 

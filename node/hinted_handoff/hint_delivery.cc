@@ -6,7 +6,6 @@
 
 #include "base/hash.h"
 #include "node/background/handover.h"
-#include "node/background/record_patience.h"
 #include "node/write_notes.h"
 #include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
@@ -64,6 +63,7 @@ class HintDelivery::ToOwner final : public Errand {
   }
   Progress OnTick(OpContext& context) override {
     if (step_ != Step::kSending || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
+    if (context.peers.IsTransferring(to_, context.now.monotonic)) return Progress::kUnderWay;
     context.peers.LeftUnanswered(to_);
     return Progress::kFailed;
   }
@@ -93,15 +93,14 @@ class HintDelivery::ToOwner final : public Errand {
   }
   void Send(OpContext& context, std::string record) {
     step_ = Step::kSending;
-    give_up_at_ =
-        context.now.monotonic + RecordPatience(delivery_.setting_.topology, to_, record.size());
+    give_up_at_ = context.now.monotonic + kRowMax;
     // As a repair, which a replica of a linearizable key does not take for a vote.
     context.Send(to_,
                  wire::WriteRequest{.op = id(),
                                     .key = row_.key,
                                     .record = std::move(record),
                                     .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                    .budget = kRecordServiceMax,
+                                    .budget = kRowMax,
                                     .background = true,
                                     .outbox = WriteNotes::MarkForHint(context)});
   }

@@ -36,6 +36,8 @@ class HintDelivery final : public Activity {
   class ToOwner;
   class ToOthers;
 
+  // A row that is not acknowledged by then is sent again later.
+  static constexpr Duration kRowMax = std::chrono::seconds(10);
   // Between a failure and the next try.
   static constexpr Duration kPause = std::chrono::milliseconds(500);
   static constexpr uint32_t kPageRows = 256;

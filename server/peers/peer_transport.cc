@@ -109,7 +109,8 @@ class PeerSession final : public Session {
       transport_->encoder_.AppendRefusal(ok.error(), connection_->out());
       connection_->CloseAfterFlush();
     }
-    if (is_heard && used == 0 && !ended_) transport_->OnPartOfMessage(link_);
+    if (used > 0) report_at_.reset();
+    if (used == 0 && is_heard && !ended_) OnPartOfFrame();
     unused_bytes_ = input.size() - used;
     return used;
   }
@@ -120,6 +121,17 @@ class PeerSession final : public Session {
   }
 
  private:
+  // The sender has to be told of the progress, because its questions and pings wait behind the
+  // frame. A frame that arrives quickly is not reported.
+  void OnPartOfFrame() {
+    const MonotonicTime now = transport_->handler_->clock();
+    if (!report_at_) report_at_ = now + kReportProgressEvery;
+    if (now < *report_at_) return;
+    report_at_ = now + kReportProgressEvery;
+    transport_->OnProgress(link_);
+    transport_->Answer(link_->id, {.id = {.client = kProgressClient}});
+  }
+
   Status OnFrame(const wire::Frame& frame) {
     if (frame.kind == wire::FrameKind::kRefusal) {
       const auto refusal = wire::DecodeRefusal(frame.payload);
@@ -171,7 +183,7 @@ class PeerSession final : public Session {
       if (reply->id.client == kTickClient) {
         transport_->handler_->OnPeerTick(reply->id.sequence);
       } else if (reply->id.client == kProgressClient) {
-        link_->silent_since.reset();
+        transport_->OnProgress(link_);
       } else if (reply->id.client != TunnelNotice::kClient) {
         transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
       } else if (reply->id.sequence != 0) {
@@ -190,6 +202,7 @@ class PeerSession final : public Session {
   const PeerTransport::Path path_;
   PeerTransport::Link* link_ = nullptr;  // once greeted
   size_t unused_bytes_ = 0;              // of an incomplete frame, which Consume is offered again
+  std::optional<MonotonicTime> report_at_;  // the progress of that frame
   bool ended_ = false;
 };
 
@@ -684,12 +697,9 @@ std::map<std::string, std::string> PeerTransport::SecondCopies(MonotonicTime now
   return hosts;
 }
 
-void PeerTransport::OnPartOfMessage(Link* link) {
+void PeerTransport::OnProgress(Link* link) {
   link->silent_since.reset();
-  const MonotonicTime now = handler_->clock();
-  if (now < link->progress_reported_at + kReportProgressEvery) return;
-  link->progress_reported_at = now;
-  Answer(link->id, {.id = {.client = kProgressClient}});
+  handler_->OnPeerTransfers(link->id);
 }
 
 void PeerTransport::OnMessage(Link* link, wire::PeerMessage&& message) {

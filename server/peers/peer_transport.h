@@ -71,6 +71,8 @@ class PeerHandler {
   virtual void OnPeerAnswers(NodeId /*from*/, wire::AdminReply /*reply*/) {}
   // The messages that follow were sent in this tick (storage/features/undo/history_clock.h).
   virtual void OnPeerTick(uint64_t /*tick*/) {}
+  // A message to or from the peer has been under way for a while, and more of it has arrived.
+  virtual void OnPeerTransfers(NodeId /*peer*/) {}
   // A hint for prefetching: the reply to this operation probably comes soon.
   virtual void ExpectReply(uint64_t /*op*/) {}
   virtual MonotonicTime clock() = 0;
@@ -261,7 +263,6 @@ class PeerTransport final : private TunnelHost {
     // Something that wants an answer was sent, and nothing heard since.
     bool asked = false;
     std::optional<MonotonicTime> silent_since;
-    MonotonicTime progress_reported_at;
     // Used where there is a fault table.
     FaultGate out;
     FaultGate in;
@@ -351,9 +352,8 @@ class PeerTransport final : private TunnelHost {
   // Makes it the link's connection, in place of any other.
   void Adopt(Link& link, TcpConnection* connection, const Link* relay, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;
-  // Neither end counts as silent while a message arrives. The sender has to be told, because its
-  // questions and pings wait behind that message.
-  void OnPartOfMessage(Link* link);
+  // Neither end counts as silent while a long message moves.
+  void OnProgress(Link* link);
   void OnMessage(Link* link, wire::PeerMessage&& message);
   void OnClosed(TcpConnection* connection, Link* link, Target* dialled, std::string_view reason);
   Status CheckIsNoCopy(const wire::Hello& theirs);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "model/types/chunks/deleted_dots.h"
-#include "node/background/record_patience.h"
 #include "ring/token.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
@@ -50,8 +49,8 @@ constexpr uint64_t kDroppedHintsExchange = UINT64_MAX;
 constexpr Duration kRetryPause = milliseconds(50);
 constexpr Duration kReplicaReadMax = seconds(2);
 constexpr Duration kParcelReplyMax = seconds(5);
-// So that a large parcel gets through the slowest link.
-constexpr Duration kReplyTimePerByte = Duration(seconds(1)) / Duration::rep{kFarBytesPerSecondMin};
+// So that a large parcel gets through a link of 100 kB/s.
+constexpr Duration kReplyTimePerByte = std::chrono::microseconds(10);
 
 uint32_t TransferIdsOf(ring::RegionId region) {
   return kTransferIds + (uint32_t{region.value} << kRegionIdShift);
@@ -538,7 +537,8 @@ void ParcelSender::Tick(OpContext& context) {
   }
   std::erase_if(parcels_, [&](const auto& each) {
     const SentParcel& parcel = each.second;
-    if (now < parcel.give_up_at && context.peers.Reachable(parcel.to)) return false;
+    const bool has_time = now < parcel.give_up_at || context.peers.IsTransferring(parcel.to, now);
+    if (has_time && context.peers.Reachable(parcel.to)) return false;
     context.peers.LeftUnanswered(parcel.to);
     for (const uint64_t id : parcel.transfers) {
       if (id == 0) continue;

@@ -37,7 +37,7 @@ eddy_python_test(status_test SCRIPT status_test.py COST 10)
 eddy_python_test(trace_test SCRIPT trace_test.py COST 10)
 eddy_python_test(tunnel_test SCRIPT tunnel_test.py COST 20)
 
-eddy_python_test(slow_links_test SCRIPT slow_links_test.py COST 60 LONG)
+eddy_python_test(slow_links_test SCRIPT slow_links_test.py TIMEOUT 600 COST 120 LONG)
 eddy_python_test(chaos_long_test SCRIPT chaos_test.py ARGS -k promises TIMEOUT 600 COST 130 PROCESSORS 2 LONG)
 eddy_python_test(disk_full_long_test SCRIPT disk_full_test.py ARGS -k expiry LONG)
 eddy_python_test(kill_long_test SCRIPT kill_test.py COST 30 LONG)

@@ -370,14 +370,17 @@ TEST_F(Sync, WhatSomebodyAskedForIsCountedUntilItIsEqualAndStopsWhenTold) {
 
 TEST_F(Sync, WaitsForALargeRecordOnASlowLink) {
   const std::string key = RecordKeyOf("k");
-  const lattice::Record large = RecordOf(2, 1, std::string(12'000'000, 'v'));
+  const lattice::Record large = RecordOf(2, 1, std::string(1'000'000, 'v'));
   second_.records[key] = storage::EncodeRecord(large);
   second_.of_older_version = true;  // no version sends so large a record in a page
   second_.answers_reads = false;
   Settle();
   const auto asked = bench_.Sent<wire::ReadRequest>(Bench::Peer(2));
   ASSERT_EQ(asked.size(), 1U);
-  for (int second = 0; second < 15; ++second) bench_.Advance(seconds(1));
+  for (int second = 0; second < 60; ++second) {
+    bench_.node().PeerTransfers(bench_.now(), Bench::Peer(2));
+    bench_.Advance(seconds(1));
+  }
   bench_.Receive(Bench::Peer(2),
                  wire::ReadReply{.op = asked[0].op, .record = second_.records[key]});
   bench_.Sync();

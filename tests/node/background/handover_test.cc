@@ -141,19 +141,17 @@ TEST_F(HandoverTest, DoesNotPauseWhileABusyStoreRemovesSomeRows) {
   EXPECT_TRUE(ScansAgainAfterRemoving(1));
 }
 
-TEST_F(HandoverTest, WaitsLongerForALargerRecord) {
-  for (const PeerIndex peer : topology_.others()) peers_.Up(peer);
-  const auto after = [&](size_t bytes, Duration time) {
-    OpContext context = Context();
-    HandoverRow row({.key = "k", .record = std::string(bytes, 'r'), .owners = {PeerIndex{1}}},
-                    topology_);
-    EXPECT_EQ(row.Begin(context), Progress::kUnderWay);
-    context.now.monotonic += time;
-    return row.OnTick(context);
-  };
-  EXPECT_EQ(after(100, std::chrono::seconds(11)), Progress::kFailed);
-  EXPECT_EQ(after(12'000'000, std::chrono::seconds(20)), Progress::kUnderWay);
-  EXPECT_EQ(after(12'000'000, std::chrono::seconds(60)), Progress::kFailed);
+TEST_F(HandoverTest, WaitsWhileASlowLinkCarriesTheRecord) {
+  const PeerIndex owner = topology_.others().front();
+  peers_.Up(owner);
+  OpContext context = Context();
+  HandoverRow row({.key = "k", .record = "r", .owners = {owner}}, topology_);
+  ASSERT_EQ(row.Begin(context), Progress::kUnderWay);
+  context.now.monotonic += std::chrono::minutes(1);
+  peers_.NoteTransfer(owner, context.now.monotonic);
+  EXPECT_EQ(row.OnTick(context), Progress::kUnderWay);
+  context.now.monotonic += std::chrono::seconds(11);
+  EXPECT_EQ(row.OnTick(context), Progress::kFailed);
 }
 
 TEST_F(HandoverTest, PausesWhenNoRowCanBeRemoved) { EXPECT_FALSE(ScansAgainAfterRemoving(0)); }

@@ -431,13 +431,20 @@ TEST_F(HintDeliveryTest, ANoteBringsTheOwnRecordHoweverItHasGrown) {
   EXPECT_TRUE(HintAt(bench_, away_, "k").empty());
 }
 
-TEST_F(HintDeliveryTest, ALargeRecordIsNotSentAgainWhileASlowLinkCarriesIt) {
-  Miss({"k"}, std::string(12'000'000, 'v'));
-  const auto sent = Return();
-  ASSERT_EQ(sent.size(), 1U);
-  for (int second = 0; second < 20; ++second) bench_.Advance(std::chrono::seconds(1));
+TEST_F(HintDeliveryTest, ARecordIsNotSentAgainWhileASlowLinkCarriesIt) {
+  Miss({"k"});
+  ASSERT_EQ(Return().size(), 1U);
+  for (int second = 0; second < 60; ++second) {
+    bench_.node().PeerTransfers(bench_.now(), away_);
+    bench_.Advance(std::chrono::seconds(1));
+  }
   EXPECT_TRUE(bench_.Sent<wire::WriteRequest>(away_).empty());
-  Acknowledge(sent[0]);
+
+  // The transfer has ended, and no reply has come.
+  for (int second = 0; second < 12; ++second) bench_.Advance(std::chrono::seconds(1));
+  const auto again = bench_.Sent<wire::WriteRequest>(away_);
+  ASSERT_EQ(again.size(), 1U);
+  Acknowledge(again[0]);
   EXPECT_TRUE(HintAt(bench_, away_, "k").empty());
 }
 

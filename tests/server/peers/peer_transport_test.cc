@@ -57,6 +57,7 @@ class Peer final : public PeerHandler {
     received.emplace_back(from, std::move(message));
   }
   void OnPeerTick(uint64_t tick) override { ticks.emplace_back(tick, received.size()); }
+  void OnPeerTransfers(NodeId peer) override { ++transfers[peer]; }
   MonotonicTime clock() override { return *time_; }
 
   bool Connected(const Peer& other) { return up[other.id] > down[other.id]; }
@@ -67,6 +68,7 @@ class Peer final : public PeerHandler {
   std::map<NodeId, int> up;
   std::map<NodeId, int> down;
   std::map<NodeId, int> ended;
+  std::map<NodeId, int> transfers;
   std::vector<std::pair<NodeId, wire::PeerMessage>> received;
   std::vector<std::pair<uint64_t, size_t>> ticks;  // each with the number of earlier messages
   storage::HistoryClock history{7, {}};
@@ -360,6 +362,18 @@ TEST_F(PeerTransportTest, CarriesTheLargestRecordOverASlowLink) {
   }));
   ASSERT_EQ(b->received.size(), 1U) << a->log.all << b->log.all;
   EXPECT_TRUE(b->received[0].second == message);
+  EXPECT_GT(a->transfers[b->id], 0);
+  EXPECT_GT(b->transfers[a->id], 0);
+}
+
+TEST_F(PeerTransportTest, ReportsNoProgressOfAMessageThatArrivesQuickly) {
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  time_runs_ = false;
+  a->transport->Send(b->id, wire::WriteRequest{.key = "k", .record = std::string(8 << 20, 'r')});
+  ASSERT_TRUE(loop_.Until([&] { return !b->received.empty(); }));
+  EXPECT_TRUE(a->transfers.empty() && b->transfers.empty());
 }
 
 TEST_F(PeerTransportTest, LetsAMessageArriveForMinutes) {
