@@ -126,6 +126,20 @@ class PeerTransportTest : public testing::Test {
   bool Connect(Peer* a, Peer* b) {
     return loop_.Until([&] { return a->Connected(*b) && b->Connected(*a); });
   }
+  // Whether a message arrives before the connection breaks. Time passes only with the bytes, by
+  // `step` for each iteration that reads some. If every iteration counted, a TCP pause of a few
+  // milliseconds would look like a silence of seconds.
+  bool ArrivesSlowly(Peer* from, Peer* to, Duration step) {
+    time_runs_ = false;
+    uint64_t bytes = 0;
+    const bool has_ended = loop_.Until([&] {
+      const uint64_t before = std::exchange(bytes, to->transport->bytes_read());
+      if (bytes > before) time_ += step;
+      return !to->received.empty() || from->down[to->id] + to->down[from->id] > 0;
+    });
+    time_runs_ = true;
+    return has_ended && to->received.size() == 1;
+  }
 
   MonotonicTime time_{std::chrono::hours(1)};
   bool time_runs_ = true;
@@ -348,19 +362,10 @@ TEST_F(PeerTransportTest, CarriesTheLargestRecordOverASlowLink) {
   ASSERT_TRUE(Connect(a, b));
   const wire::PeerMessage message =
       wire::WriteRequest{.op = 1, .key = "k", .record = std::string(kRecordBytesMax, 'r')};
-  // Both nodes wait for an answer while the record is on its way.
+  // b waits for an answer while the record is on its way.
   a->transport->Send(b->id, message);
   b->transport->Send(a->id, wire::ReadRequest{.op = 2, .key = "k"});
-  // Time passes only with the bytes. If each iteration of the loop counted, a TCP pause of a few
-  // milliseconds would look like a silence of seconds.
-  time_runs_ = false;
-  uint64_t bytes = 0;
-  ASSERT_TRUE(loop_.Until([&] {
-    const uint64_t before = std::exchange(bytes, b->transport->bytes_read());
-    if (bytes > before) time_ += std::chrono::milliseconds(500);
-    return !b->received.empty() || a->down[b->id] + b->down[a->id] > 0;
-  }));
-  ASSERT_EQ(b->received.size(), 1U) << a->log.all << b->log.all;
+  ASSERT_TRUE(ArrivesSlowly(a, b, std::chrono::milliseconds(500))) << a->log.all << b->log.all;
   EXPECT_TRUE(b->received[0].second == message);
   EXPECT_GT(a->transfers[b->id], 0);
   EXPECT_GT(b->transfers[a->id], 0);
@@ -382,14 +387,7 @@ TEST_F(PeerTransportTest, LetsAMessageArriveForMinutes) {
   ASSERT_TRUE(Connect(a, b));
   a->transport->Send(b->id,
                      wire::WriteRequest{.key = "k", .record = std::string(kRecordBytesMax, 'r')});
-  time_runs_ = false;
-  uint64_t bytes = 0;
-  ASSERT_TRUE(loop_.Until([&] {
-    const uint64_t before = std::exchange(bytes, b->transport->bytes_read());
-    if (bytes > before) time_ += std::chrono::seconds(5);
-    return !b->received.empty() || b->down[a->id] > 0;
-  }));
-  EXPECT_EQ(b->received.size(), 1U) << b->log.all;
+  EXPECT_TRUE(ArrivesSlowly(a, b, std::chrono::seconds(5))) << b->log.all;
 }
 
 TEST_F(PeerTransportTest, GivesUpAPeerThatIsSilentAfterALargeMessage) {
@@ -397,8 +395,9 @@ TEST_F(PeerTransportTest, GivesUpAPeerThatIsSilentAfterALargeMessage) {
   Peer* b = Start(1);
   ASSERT_TRUE(Connect(a, b));
   // b gets the record and never answers, so only its reports on the way keep the connection.
-  a->transport->Send(b->id,
-                     wire::WriteRequest{.op = 1, .key = "k", .record = std::string(8 << 20, 'r')});
+  a->transport->Send(
+      b->id, wire::WriteRequest{.op = 1, .key = "k", .record = std::string(kRecordBytesMax, 'r')});
+  ASSERT_TRUE(ArrivesSlowly(a, b, std::chrono::milliseconds(500))) << a->log.all;
   ASSERT_TRUE(loop_.Until([&] { return a->down[b->id] == 1; }));
   EXPECT_THAT(a->log.all, HasSubstr("asked and has not answered"));
 }
